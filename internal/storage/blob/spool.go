@@ -155,22 +155,28 @@ func (s *Store) finishMove(ctx context.Context, session string) error {
 	// Renaming fails if the disk is another file system, or already has some of the recording. The
 	// segments are then copied, and the spooled files are deleted afterwards.
 	if os.Rename(src, filepath.Join(s.recordingsDir, session)) != nil {
-		report, err := recording.Repair(src)
-		if err == nil && len(report.Damaged) > 0 {
-			err = fmt.Errorf("cannot copy %s: %w", strings.Join(report.Damaged, ", "), recording.ErrDamaged)
-		}
-		if err == nil {
-			err = s.copyToDisk(ctx, session)
-		}
-		if err == nil {
-			err = s.removeSpooled(session)
-		}
-		if err != nil {
+		if err := s.moveByCopying(ctx, session, src); err != nil {
 			return err
 		}
 	}
 	s.log.Info("recording moved to the recordings disk", "session", session)
 	return nil
+}
+
+// moveByCopying repairs the spooled recording in src, copies it to the disk, and then deletes it.
+// It fails if a file is damaged, because that file could not be copied.
+func (s *Store) moveByCopying(ctx context.Context, session, src string) error {
+	report, err := recording.Repair(src)
+	if err != nil {
+		return err
+	}
+	if len(report.Damaged) > 0 {
+		return fmt.Errorf("cannot copy %s: %w", strings.Join(report.Damaged, ", "), recording.ErrDamaged)
+	}
+	if err := s.copyToDisk(ctx, session); err != nil {
+		return err
+	}
+	return s.removeSpooled(session)
 }
 
 // removeSpooled deletes the spool's copy of a recording, if there is one.

@@ -84,23 +84,36 @@ func (g *Gallery) liveClip(ctx context.Context, v *catalog.Video, w *live.Window
 	if !w.Ended && !session.End.IsZero() {
 		return Clip{}, false, nil // the origin names the previous session
 	}
+	c, done = firstUsableClip(w, o)
+	return c, done, nil
+}
+
+// firstUsableClip searches a window that liveClip has checked, and has the same results. o is the
+// origin of the broadcast.
+func firstUsableClip(w *live.Window, o origin.Origin) (c Clip, done bool) {
 	for _, s := range w.Segments {
-		switch {
-		case s.Init.Track(media.Video) == nil:
-			return Clip{}, true, nil // the stream has only audio
-		case !s.Complete || !s.Independent || s.Absent() || s.Unrecorded || !origin.IsTraceable(s.Init):
+		if s.Init.Track(media.Video) == nil {
+			return Clip{}, true // the stream has only audio
+		}
+		isDecodable := s.Complete && s.Independent && !s.Absent()
+		if !isDecodable || s.Unrecorded || !origin.IsTraceable(s.Init) {
 			continue
 		}
-		segment := make([]byte, 0, s.Size)
-		for _, p := range s.Parts {
-			for _, chunk := range p.Chunks {
-				segment = append(segment, chunk.Data...)
-			}
-		}
 		o.Span = origin.Segment(s.Init.Epoch, s.Number)
-		return Clip{Init: s.Init.Data[media.Main], Segment: segment, Origin: o}, true, nil
+		return Clip{Init: s.Init.Data[media.Main], Segment: segmentBytes(s), Origin: o}, true
 	}
-	return Clip{}, false, nil
+	return Clip{}, false
+}
+
+// segmentBytes joins a segment's chunks.
+func segmentBytes(s *media.Segment) []byte {
+	data := make([]byte, 0, s.Size)
+	for _, p := range s.Parts {
+		for _, chunk := range p.Chunks {
+			data = append(data, chunk.Data...)
+		}
+	}
+	return data
 }
 
 // PutFrame is like Put, for an image that a browser has chosen by itself: a frame of the video, or the

@@ -239,8 +239,13 @@ func (g *Gallery) generate(ctx context.Context, uuid string) error {
 	if err != nil {
 		return err
 	}
-	// Capturing takes a while. Meanwhile a user may have uploaded a thumbnail, changed the privacy or
-	// trimmed the video.
+	return g.storeCapture(ctx, uuid, &v, images, clip.Origin)
+}
+
+// storeCapture makes a captured frame the thumbnail, if that is still right. Capturing takes a
+// while. Since before was read, a user may have uploaded a thumbnail, changed the privacy or
+// trimmed the video.
+func (g *Gallery) storeCapture(ctx context.Context, uuid string, before *catalog.Video, images poster.Set, from origin.Origin) error {
 	current, err := g.catalog.Video(ctx, uuid)
 	if err != nil {
 		return err
@@ -248,12 +253,12 @@ func (g *Gallery) generate(ctx context.Context, uuid string) error {
 	if current.Poster != 0 {
 		return nil
 	}
-	if current.IsLive && current.Access != v.Access {
+	if current.IsLive && current.Access != before.Access {
 		return errNotPublic // the frame may have been broadcast under a different privacy setting
 	}
-	switch err := g.origins.Check(ctx, clip.Origin); {
+	switch err := g.origins.Check(ctx, from); {
 	case err == nil:
-		return g.assign(ctx, &current, markFrame(images, clip.Origin))
+		return g.assign(ctx, &current, markFrame(images, from))
 	case !errors.Is(err, origin.ErrWithdrawn):
 		return err
 	case !current.IsLive:
@@ -350,42 +355,4 @@ func (g *Gallery) Get(v *catalog.Video, version int64, preview bool) ([]byte, er
 		return set.Preview, nil
 	}
 	return set.Miniature, nil
-}
-
-// titleCard returns the placeholder thumbnail that shows a video's name and channel.
-func (g *Gallery) titleCard(name, channel string) (poster.Set, error) {
-	key, render := name+"\x00"+channel, poster.Card
-	if accent, ok := g.accent(); ok {
-		key += fmt.Sprint("\x00", accent)
-		render = func(name, channel string) (poster.Set, error) { return poster.CardWithAccent(accent, name, channel) }
-	}
-	g.mu.Lock()
-	set, ok := g.cardCache[key]
-	g.mu.Unlock()
-	if ok {
-		return set, nil
-	}
-	// When a stream starts, all viewers request its card at once. Draw it only once.
-	g.renderMu.Lock()
-	defer g.renderMu.Unlock()
-	g.mu.Lock()
-	set, ok = g.cardCache[key]
-	g.mu.Unlock()
-	if ok {
-		return set, nil
-	}
-	set, err := render(name, channel)
-	if err != nil {
-		return poster.Set{}, fmt.Errorf("draw placeholder thumbnail: %w", err)
-	}
-	g.mu.Lock()
-	defer g.mu.Unlock()
-	for cachedKey := range g.cardCache {
-		if len(g.cardCache) < cardCacheSize {
-			break
-		}
-		delete(g.cardCache, cachedKey) // evict an arbitrary card
-	}
-	g.cardCache[key] = set
-	return set, nil
 }

@@ -67,31 +67,44 @@ func (m *Manager) Sweep(ctx context.Context) error {
 	s.settled.keepOnly(sessions)
 	p := &pass{Manager: m, sessions: sessions, repaired: map[string]int64{}}
 	p.ready = sync.OnceValue(func() error { return m.checkReady(ctx) })
+	pending, err := p.settleChanged(ctx, isProvisional)
+	if err != nil {
+		return err
+	}
+	s.usage, s.scannedAt, s.pending, s.repaired = usage, time.Now(), pending, p.repaired
+	return nil
+}
+
+// settleChanged settles the recordings that are new or have changed, and returns why each of those
+// that remain unsettled is waiting. It fails only if ctx ends. wasProvisional says whether the
+// catalog was provisional when the sweep began.
+func (p *pass) settleChanged(ctx context.Context, wasProvisional bool) (map[string]error, error) {
+	s := &p.sweep
 	pending := map[string]error{}
-	for _, session := range sessions {
+	for _, session := range p.sessions {
 		// update marks the session as settled in advance. That is undone below if settle fails.
-		isNewOrChanged := s.settled.update(session, m.opts.Store.Size(session))
+		isNewOrChanged := s.settled.update(session, p.opts.Store.Size(session))
 		if !isNewOrChanged {
 			continue
 		}
 		err := p.settle(ctx, session)
 		if err == nil {
-			if isProvisional || m.isProvisional() {
+			if wasProvisional || p.isProvisional() {
 				s.provisional = append(s.provisional, session)
 			}
 			continue
 		}
 		s.settled.forget(session)
 		if ctx.Err() != nil {
-			return ctx.Err()
+			return nil, ctx.Err()
 		}
 		pending[session] = err
-		if isFailure(err) && !isFailure(s.pending[session]) {
-			m.opts.Log.Warn("failed to check recording; keeping its files and retrying", "session", session, "error", err)
+		isNewFailure := isFailure(err) && !isFailure(s.pending[session])
+		if isNewFailure {
+			p.opts.Log.Warn("failed to check recording; keeping its files and retrying", "session", session, "error", err)
 		}
 	}
-	s.usage, s.scannedAt, s.pending, s.repaired = usage, time.Now(), pending, p.repaired
-	return nil
+	return pending, nil
 }
 
 func (m *Manager) isProvisional() bool {
@@ -155,7 +168,12 @@ func (p *pass) settle(ctx context.Context, session string) error {
 		}
 		return p.completeVideo(ctx, session, &status)
 	}
-	// No video uses the recording and nobody has deleted it, so it may have to be recovered.
+	return p.settleUnclaimed(ctx, session, &status)
+}
+
+// settleUnclaimed handles a recording that no video uses and nobody has deleted, and that may
+// therefore have to be recovered.
+func (p *pass) settleUnclaimed(ctx context.Context, session string, status *catalog.RecordingStatus) error {
 	if err := p.ready(); err != nil {
 		return err
 	}

@@ -58,7 +58,8 @@ func (q *Queue) connect(c *api.Call, _ *api.None, in *connectRequest) (reply con
 	// Logging in to a deleted user's account whose login has expired renews that destination
 	// instead of adding one. The queue needs the login to delete its copies.
 	for _, other := range existing {
-		if other.Orphaned && other.Expired && other.Kind == d.Kind && other.URL == d.URL && other.Username == d.Username {
+		isSameAccount := other.Kind == d.Kind && other.URL == d.URL && other.Username == d.Username
+		if isSameAccount && other.Orphaned && other.Expired {
 			d.ID, d.Orphaned = other.ID, true
 		}
 	}
@@ -76,14 +77,22 @@ func (q *Queue) connect(c *api.Call, _ *api.None, in *connectRequest) (reply con
 	}
 	// If the destination exists, keep its settings and replace only its login.
 	return connectReply{ID: d.ID}, update(c.Context(), q.Store, set{Destination: d.ID}, func(saved *destination) error {
-		d.Revision, d.Automatic, d.Lives = saved.Revision+1, saved.Automatic, saved.Lives
-		d.Leaving = saved.Leaving
-		if kept := find(d.Channels, func(ch peertube.Channel) bool { return ch.ID == saved.Channel.ID }); kept != nil {
-			d.Channel = *kept
-		}
+		d.keepSettingsOf(saved)
 		*saved = *d
 		return nil
 	})
+}
+
+// keepSettingsOf copies the user's choices from the stored destination that d is about to replace,
+// and gives d the next Revision. The remote channel is kept only if the account still has it.
+func (d *destination) keepSettingsOf(saved *destination) {
+	d.Revision = saved.Revision + 1
+	d.Automatic = saved.Automatic
+	d.Lives = saved.Lives
+	d.Leaving = saved.Leaving
+	if kept := find(d.Channels, func(ch peertube.Channel) bool { return ch.ID == saved.Channel.ID }); kept != nil {
+		d.Channel = *kept
+	}
 }
 
 // normalizeURL returns a PeerTube server's origin, or a folder's URL with a final slash.

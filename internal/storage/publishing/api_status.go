@@ -152,22 +152,32 @@ func (it *item) status(a activity) CopyStatus {
 	}
 	if it.nextStep() != stepNone {
 		s.Percent, s.Reason, s.Detail = a.Percent, a.Reason, a.Detail
-	} else if it.isRetrieved() {
-		s.Reason = reasonRetrieved
-	} else if it.isMissed() {
-		s.Reason = reasonMissed
-	} else if it.isFreed() {
-		s.Reason = reasonFreed
-	} else if it.isUnmatched() {
-		s.Reason = reasonUnmatched
-	} else if it.hasRemovedPart() {
-		s.Reason = reasonHidden
-	} else if it.Refusal != "" {
-		s.Reason, s.Detail = remote.Refused, it.Refusal
-	} else if it.Ref.ID != "" && it.needsNotice() {
-		s.Reason = reasonIncomplete
+	} else {
+		s.Reason, s.Detail = it.idleReason()
 	}
 	return s
+}
+
+// idleReason explains why a copy that has no step left stays as it is. The reason is empty if there
+// is nothing to explain. The terms are defined in plan.go.
+func (it *item) idleReason() (reason remote.Reason, detail string) {
+	switch {
+	case it.isRetrieved():
+		return reasonRetrieved, ""
+	case it.isMissed():
+		return reasonMissed, ""
+	case it.isFreed():
+		return reasonFreed, ""
+	case it.isUnmatched():
+		return reasonUnmatched, ""
+	case it.hasRemovedPart():
+		return reasonHidden, ""
+	case it.Refusal != "":
+		return remote.Refused, it.Refusal
+	case it.isUploaded() && it.needsNotice():
+		return reasonIncomplete, ""
+	}
+	return "", ""
 }
 
 // isPrivate returns CopyStatus.Private. A copy normally counts as private only once the server has
@@ -178,13 +188,13 @@ func (it *item) isPrivate() bool {
 	return isSettled && it.Privacy == catalog.Private
 }
 
-// state returns CopyStatus.State. An empty Ref.ID means that the server has no finished copy.
-// isRetrieved means that the copy was downloaded as a private video, isMissed that the video was
-// deleted for space before its upload, and isUnmatched that a restore has lost the video.
+// state returns CopyStatus.State. isRetrieved means that the copy was downloaded as a private
+// video, isFreed that the video was deleted for space, isMissed that this happened before its
+// upload, and isUnmatched that a restore has lost the video.
 func (it *item) state(a activity) string {
 	next := it.nextStep()
 	switch {
-	case next.removes(), next == stepRemoveOld && it.Ref.ID == "":
+	case next.removes(), next == stepRemoveOld && !it.isUploaded():
 		return "removing"
 	case next == stepRestrict:
 		return "restricting"
@@ -198,11 +208,11 @@ func (it *item) state(a activity) string {
 		return "removed"
 	case it.isMissed():
 		return "missed"
-	case it.isUnmatched() && it.Ref.ID == "":
+	case it.isUnmatched() && !it.isUploaded():
 		return "waiting"
-	case it.isUnmatched(), it.isFreed() && it.Ref.ID != "":
+	case it.isUnmatched(), it.isFreed() && it.isUploaded():
 		return "published"
-	case it.Ref.ID == "":
+	case !it.isUploaded():
 		return "refused"
 	case it.isOutdated():
 		return "outdated"

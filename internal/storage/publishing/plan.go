@@ -41,6 +41,12 @@ type source struct {
 	event     event
 }
 
+// exists reports whether the catalog has the video.
+func (s *source) exists() bool { return s.privacy != 0 }
+
+// isUploaded reports whether the upload of the current copy has finished.
+func (it *item) isUploaded() bool { return it.Ref.ID != "" }
+
 // step is a kind of work. The lower values are done first.
 type step int
 
@@ -85,10 +91,10 @@ func (s step) transfers() bool { return s == stepUpload || s == stepRetrieve }
 // Those steps may last for days, so they do not count toward the copy's state.
 func (it *item) nextWork() step {
 	next := it.nextStep()
-	if next != stepNone || it.Ref.ID == "" || it.isReplacing() || it.isUnmatched() {
+	if next != stepNone || !it.isUploaded() || it.isReplacing() || it.isUnmatched() {
 		return next
 	}
-	hasWholeVideo := it.source.privacy != 0 && !it.source.partial
+	hasWholeVideo := it.source.exists() && !it.source.partial
 	switch {
 	case hasWholeVideo && it.isShort():
 		return stepComplete
@@ -109,22 +115,26 @@ func (it *item) nextStep() step {
 	return next
 }
 
-// nextCopyStep returns the next step for the current copy, ignoring an old one that it replaces. An
-// empty Ref.ID means that no upload has finished, and a source.privacy of 0 that the local video is
-// gone.
+// nextCopyStep returns the next step for the current copy, ignoring an old one that it replaces.
 func (it *item) nextCopyStep() step {
 	switch {
 	case it.Discard:
 		return stepRemove
-	case it.source.movedTo != "", it.Restored != nil && it.source.privacy != 0:
+	case it.source.movedTo != "", it.Restored != nil && it.source.exists():
 		// The record must move to another video that now has the recording, or it comes from a
 		// restore and its video exists again.
 		return stepAdopt
 	case it.isUnmatched():
 		return stepNone
-	case it.Ref.ID == "":
+	case !it.isUploaded():
 		return it.nextUploadStep()
 	}
+	return it.nextUploadedStep()
+}
+
+// nextUploadedStep returns the next step for a copy whose upload has finished. The steps that
+// withdraw something come first.
+func (it *item) nextUploadedStep() step {
 	hasPrivacy := it.to.Kind == kindPeerTube
 	switch {
 	case it.isDeleted():
@@ -144,7 +154,7 @@ func (it *item) nextCopyStep() step {
 		return stepRename
 	case it.Hidden.ID != "":
 		return stepReveal
-	case it.source.privacy == 0:
+	case !it.source.exists():
 		return it.nextFreedStep()
 	case it.isOutdated() && it.Retry:
 		return stepCheck
@@ -187,12 +197,12 @@ func (it *item) isDescribed() bool {
 func (s *source) detailsWithoutCaptions() string { return digest(s.details, "without captions") }
 
 // isFreed reports whether a storage limit has deleted the video.
-func (it *item) isFreed() bool { return it.source.privacy == 0 && it.Kept != 0 }
+func (it *item) isFreed() bool { return !it.source.exists() && it.Kept != 0 }
 
 // isWanted reports whether the video should be uploaded if it has no copy.
 func (it *item) isWanted() bool {
 	isChosen := it.Chosen != 0 || it.source.automatic
-	return isChosen && it.source.privacy != 0 && !it.Excluded && !it.isRestricted()
+	return isChosen && it.source.exists() && !it.Excluded && !it.isRestricted()
 }
 
 // nextUploadStep returns the next step for a video that has no finished copy. An unfinished upload
@@ -203,7 +213,7 @@ func (it *item) nextUploadStep() step {
 	switch {
 	case it.hasUpload() && (!isWanted || it.isOutdated()):
 		return stepRemove
-	case it.Excluded && it.source.privacy != 0, it.isMissed(), it.isRetrieved():
+	case it.Excluded && it.source.exists(), it.isMissed(), it.isRetrieved():
 		return stepNone
 	case !isWanted:
 		return stepForget
@@ -216,19 +226,19 @@ func (it *item) nextUploadStep() step {
 // isRetrieved reports whether a private video has replaced the copy. The record stays as long as the
 // original, to tell the user so.
 func (it *item) isRetrieved() bool {
-	isRemoved := it.Ref.ID == "" && !it.isWanted() && !it.Excluded
-	return it.Retrieved != "" && isRemoved && it.source.privacy != 0
+	isRemoved := !it.isUploaded() && !it.isWanted() && !it.Excluded
+	return it.Retrieved != "" && isRemoved && it.source.exists()
 }
 
 // isMissed reports whether a storage limit has deleted the video before its upload. The record stays
 // until the user removes it.
 func (it *item) isMissed() bool {
-	return it.isFreed() && it.Ref.ID == "" && !it.Excluded && it.Retrieved == ""
+	return it.isFreed() && !it.isUploaded() && !it.Excluded && it.Retrieved == ""
 }
 
 // isUnmatched reports whether a restore has lost the copy's video. Its recording may yet be recovered.
 func (it *item) isUnmatched() bool {
-	return it.Restored != nil && it.source.privacy == 0 && !it.source.deleted && it.hasBegun()
+	return it.Restored != nil && !it.source.exists() && !it.source.deleted && it.hasBegun()
 }
 
 // isDeleted reports whether a person has deleted the video. A copy's record is made after its video, so
@@ -252,7 +262,7 @@ func (it *item) hasRemovedPart() bool { return it.source.hasRemovedPartOf(&it.tr
 // longer does: the video exists, its media has changed, and its excerpt does not cover the uploaded
 // one.
 func (s *source) hasRemovedPartOf(t *transfer) bool {
-	return s.privacy != 0 && t.Ref.ID != "" && t.Media != s.media && !s.excerpt.contains(t.Excerpt)
+	return s.exists() && t.Ref.ID != "" && t.Media != s.media && !s.excerpt.contains(t.Excerpt)
 }
 
 // privacy returns the video's last privacy, or 0 if a user has deleted it.

@@ -117,13 +117,7 @@ func (q *Queue) Run(ctx context.Context) error {
 			running = slices.DeleteFunc(running, func(r runningTask) bool { return r.task == t })
 		}
 		q.reschedule(ctx, &plan)
-		for _, r := range running {
-			isNeeded := slices.ContainsFunc(plan.tasks, func(t task) bool { return t.key() == r.key() && t.step == r.step })
-			// Cancel an obsolete transfer, which may take hours. Other steps are short and may finish.
-			if !isNeeded && r.step.transfers() {
-				r.cancel()
-			}
-		}
+		cancelObsoleteTransfers(running, plan.tasks)
 		for _, t := range plan.tasks {
 			isBlocked := slices.ContainsFunc(running, func(r runningTask) bool { return r.lane() == t.lane() || r.key() == t.key() })
 			if isBlocked || !q.progress.start(t) {
@@ -139,6 +133,17 @@ func (q *Queue) Run(ctx context.Context) error {
 				case <-ctx.Done():
 				}
 			})
+		}
+	}
+}
+
+// cancelObsoleteTransfers cancels the running transfers that are no longer planned, because a
+// transfer may take hours. Other steps are short and may finish.
+func cancelObsoleteTransfers(running []runningTask, planned []task) {
+	for _, r := range running {
+		isNeeded := slices.ContainsFunc(planned, func(t task) bool { return t.key() == r.key() && t.step == r.step })
+		if !isNeeded && r.step.transfers() {
+			r.cancel()
 		}
 	}
 }
@@ -181,41 +186,54 @@ func (q *Queue) tasks(ctx context.Context) (tasks []task, err error) {
 		if d.Expired {
 			continue
 		}
-		// While the destination awaits a review of its grant, nothing new is published there.
-		// Releasing a remote live and removing or updating copies are still allowed.
-		waits := q.awaitsReview(ctx, d)
-		if d.Kind == kindPeerTube && q.hasPassed(renewInterval, d.RenewedAt) {
-			tasks = append(tasks, task{to: d, subject: "login", step: stepRenew})
-		}
-		if d.StaleChannels {
-			tasks = append(tasks, task{to: d, subject: "channels", step: stepChannels})
-		}
-		for _, l := range d.Lives {
-			stream, err := q.streamOf(ctx, l)
-			if err != nil {
-				return nil, err
-			}
-			switch isSettled := l.isSettled(d, stream); {
-			case !isSettled && (!waits || l.mustRelease(stream)):
-				tasks = append(tasks, task{to: d, subject: l.ID, step: stepLive})
-			case isSettled && stream != nil && !waits:
-				tasks = append(tasks, task{to: d, subject: l.ID, step: watchStep(stream)})
-			}
-		}
-		items, err := q.Store.items(ctx, d, "")
+		own, err := q.destinationTasks(ctx, d)
 		if err != nil {
 			return nil, err
 		}
-		if d.isAbandoned(items) {
-			tasks = append(tasks, task{to: d, subject: "orphan", step: stepLeave})
-		}
-		for _, it := range items {
-			if next := it.nextWork(); next != stepNone && (!waits || !next.publishes()) {
-				tasks = append(tasks, task{to: d, subject: it.uuid, step: next, title: it.title()})
-			}
-		}
+		tasks = append(tasks, own...)
 	}
 	slices.SortStableFunc(tasks, func(a, b task) int { return cmp.Compare(a.step, b.step) })
+	return tasks, nil
+}
+
+// destinationTasks lists the work for one destination's account, live streams and videos.
+func (q *Queue) destinationTasks(ctx context.Context, d *destination) (tasks []task, err error) {
+	// While the destination awaits a review of its grant, nothing new is published there.
+	// Releasing a remote live and removing or updating copies are still allowed.
+	mayPublish := !q.awaitsReview(ctx, d)
+	if d.Kind == kindPeerTube && q.hasPassed(renewInterval, d.RenewedAt) {
+		tasks = append(tasks, task{to: d, subject: "login", step: stepRenew})
+	}
+	if d.StaleChannels {
+		tasks = append(tasks, task{to: d, subject: "channels", step: stepChannels})
+	}
+	for _, l := range d.Lives {
+		stream, err := q.streamOf(ctx, l)
+		if err != nil {
+			return nil, err
+		}
+		isSettled := l.isSettled(d, stream)
+		switch {
+		case !isSettled && (mayPublish || l.mustRelease(stream)):
+			tasks = append(tasks, task{to: d, subject: l.ID, step: stepLive})
+		case isSettled && stream != nil && mayPublish:
+			tasks = append(tasks, task{to: d, subject: l.ID, step: watchStep(stream)})
+		}
+	}
+	items, err := q.Store.items(ctx, d, "")
+	if err != nil {
+		return nil, err
+	}
+	if d.isAbandoned(items) {
+		tasks = append(tasks, task{to: d, subject: "orphan", step: stepLeave})
+	}
+	for _, it := range items {
+		next := it.nextWork()
+		isAllowed := mayPublish || !next.publishes()
+		if next != stepNone && isAllowed {
+			tasks = append(tasks, task{to: d, subject: it.uuid, step: next, title: it.title()})
+		}
+	}
 	return tasks, nil
 }
 

@@ -35,13 +35,15 @@ func (c *videoCopy) revert() {
 
 // nextReplacingStep returns the next step of an item that has an old copy, given that of its new one.
 func (it *item) nextReplacingStep(next step) step {
-	works := it.Ref.ID != "" && (it.Playable || it.to.Kind != kindPeerTube)
+	newCopyWorks := it.isUploaded() && (it.Playable || it.to.Kind != kindPeerTube)
+	isNewCopyDone := newCopyWorks && (next == stepNone || next == stepForget)
+	isOldCopyHidden := it.Replaced.Confirmed // see hideOld
 	switch {
 	case next == stepAdopt, next.removes(), next == stepRestrict:
 		return next
-	case it.Excluded, it.isDeleted(), works && (next == stepNone || next == stepForget):
+	case it.Excluded, it.isDeleted(), isNewCopyDone:
 		return stepRemoveOld
-	case !it.Replaced.Confirmed && !works:
+	case !isOldCopyHidden && !newCopyWorks:
 		return stepHideOld
 	case !it.transfer.hasBegun() && !it.isWanted() && !it.isUnmatched():
 		return stepRevert

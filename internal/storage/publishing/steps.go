@@ -59,6 +59,12 @@ func (q *Queue) syncCopy(ctx context.Context, t task) error {
 	case stepUnlist:
 		err = q.unlist(ctx, it)
 	}
+	return q.handleCopyError(ctx, it, err)
+}
+
+// handleCopyError handles the result of a step that needs the copy to exist on the server. Such a
+// step may find that the copy is gone or unusable. err may be nil.
+func (q *Queue) handleCopyError(ctx context.Context, it *item, err error) error {
 	switch {
 	case errors.Is(err, remote.ErrGone):
 		return q.confirmGone(ctx, it)

@@ -62,7 +62,7 @@ func (it *item) listed() videoCopy {
 	}
 	// If the video exists and its texts have changed since they were sent, clear Details, so that they
 	// are sent again after the restore.
-	if it.source.privacy != 0 && !it.isDescribed() {
+	if it.source.exists() && !it.isDescribed() {
 		c.Details = ""
 	}
 	if !it.isOutdated() {
@@ -114,20 +114,10 @@ func (s *Store) adopt(ctx context.Context, it *item) error {
 	c := it.videoCopy
 	c.Restored = nil
 	isDuplicate := false
-	// items lists only videos that have a record, so make sure that the new video has one. Setting
-	// its name keeps the record from being empty, which would mean no record.
-	err := s.updateCopy(ctx, it.to.ID, uuid, func(saved *videoCopy) { saved.Name = cmp.Or(saved.Name, c.Name, uuid) })
+	owner, err := s.ensureItem(ctx, it.to, uuid, c.Name)
 	if err != nil {
 		return err
 	}
-	items, err := s.items(ctx, it.to, uuid)
-	if err != nil {
-		return err
-	}
-	if len(items) == 0 {
-		return catalog.ErrNotFound
-	}
-	owner := items[0]
 	// Media is a digest that includes the video's UUID. If only the UUID has changed, the copy is
 	// still current, so give it the new digest.
 	if c.Media == digest(it.uuid, owner.source.mediaText) {
@@ -137,7 +127,8 @@ func (s *Store) adopt(ctx context.Context, it *item) error {
 		c.acceptRestored(owner.source, it.Restored.Restricted)
 	}
 	err = s.updateCopy(ctx, it.to.ID, uuid, func(saved *videoCopy) {
-		isDuplicate = saved.hasBegun() && (saved.Ref != c.Ref || saved.Upload != c.Upload || saved.Replaced.Ref != c.Replaced.Ref)
+		isSameCopy := saved.Ref == c.Ref && saved.Upload == c.Upload && saved.Replaced.Ref == c.Replaced.Ref
+		isDuplicate = saved.hasBegun() && !isSameCopy
 		if !isDuplicate && !saved.Discard { // the user may just have removed the copy
 			*saved = c
 		}
@@ -154,6 +145,24 @@ func (s *Store) adopt(ctx context.Context, it *item) error {
 			*old = videoCopy{Name: c.Name, Discard: true, Excluded: c.isReplacing(), Replaced: c.Replaced, transfer: c.transfer}
 		}
 	})
+}
+
+// ensureItem returns a video's item at a destination. Store.items lists only videos that have a
+// record, so it first makes sure that the video has one.
+func (s *Store) ensureItem(ctx context.Context, to *destination, uuid, name string) (*item, error) {
+	// Setting the name keeps the record from being empty, which would mean no record.
+	err := s.updateCopy(ctx, to.ID, uuid, func(saved *videoCopy) { saved.Name = cmp.Or(saved.Name, name, uuid) })
+	if err != nil {
+		return nil, err
+	}
+	items, err := s.items(ctx, to, uuid)
+	if err != nil {
+		return nil, err
+	}
+	if len(items) == 0 {
+		return nil, catalog.ErrNotFound
+	}
+	return items[0], nil
 }
 
 // acceptRestored keeps the side effects of a restore from changing the copy. A recovered recording

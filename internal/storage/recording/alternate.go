@@ -45,12 +45,7 @@ func (r *Recording) Qualities() (all []Quality) {
 		if !IsAlternate(id) {
 			continue
 		}
-		var summary Summary
-		for _, run := range r.Runs(id) {
-			if e, err := r.ExtentOf(run); err == nil && e.Segments > 0 {
-				summary.add(&run, e.Duration)
-			}
-		}
+		summary := r.alternateSummary(id)
 		// The cap of half the duration keeps a very short recording from offering a nearly empty
 		// file.
 		maxShortfall := min(max(maxMissing, main.Duration*maxMissingPercent/100), main.Duration/2)
@@ -71,6 +66,17 @@ func (r *Recording) Qualities() (all []Quality) {
 	}
 	slices.SortFunc(all, func(a, b Quality) int { return cmp.Compare(b.Height, a.Height) })
 	return all
+}
+
+// alternateSummary sums up an alternate's runs, except for those that are empty or unreadable.
+func (r *Recording) alternateSummary(id media.RenditionID) Summary {
+	var summary Summary
+	for _, run := range r.Runs(id) {
+		if e, err := r.ExtentOf(run); err == nil && e.Segments > 0 {
+			summary.add(&run, e.Duration)
+		}
+	}
+	return summary
 }
 
 // Aligned pairs one keyframe interval of the main rendition with the matching segments of another
@@ -101,13 +107,11 @@ func (r *Recording) Aligned(id media.RenditionID) iter.Seq2[Aligned, error] {
 		for merged, err := range r.Merged(media.Main) {
 			pair := Aligned{Timeline: merged}
 			if err == nil {
-				// Skip the alternate's groups that start before this one. The next group is used
-				// only if it has the same start, keyframe flag and duration.
+				// Skip the alternate's groups that start before this one.
 				for more && (len(candidate) == 0 || compareStart(candidate, merged) < 0) {
 					candidate, _, more = next()
 				}
-				if more && compareStart(candidate, merged) == 0 && candidate[0].Independent == merged[0].Independent &&
-					(candidate.Duration()-merged.Duration()).Abs() <= durationTolerance {
+				if more && coverSamePeriod(candidate, merged) {
 					pair.Own = candidate
 				}
 			}
@@ -116,6 +120,15 @@ func (r *Recording) Aligned(id media.RenditionID) iter.Seq2[Aligned, error] {
 			}
 		}
 	}
+}
+
+// coverSamePeriod reports whether two merged segments have the same start, keyframe flag and
+// duration.
+func coverSamePeriod(a, b Merged) bool {
+	if compareStart(a, b) != 0 || a[0].Independent != b[0].Independent {
+		return false
+	}
+	return (a.Duration() - b.Duration()).Abs() <= durationTolerance
 }
 
 // compareStart orders merged segments by epoch and first segment number.

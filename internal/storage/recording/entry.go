@@ -116,11 +116,19 @@ func parseEntry(b []byte, i int, run *Run) (entry, error) {
 	flags := u32(8)
 	e := entry{
 		Segment: Segment{
-			Number: uint64(u64(0)), Offset: u64(1), Size: u64(2),
-			Start: time.Duration(u64(3)), Duration: time.Duration(u64(4)), Date: time.Unix(0, u64(5)).UTC(),
-			Discontinuity: flags&flagDiscontinuity != 0, Independent: flags&flagIndependent != 0, Chunks: int(u32(5) & math.MaxInt32),
+			Number:        uint64(u64(0)),
+			Offset:        u64(1),
+			Size:          u64(2),
+			Start:         time.Duration(u64(3)),
+			Duration:      time.Duration(u64(4)),
+			Date:          time.Unix(0, u64(5)).UTC(),
+			Discontinuity: flags&flagDiscontinuity != 0,
+			Independent:   flags&flagIndependent != 0,
+			Chunks:        int(u32(5) & math.MaxInt32),
 		},
-		minDTS: time.Duration(u64(6)), maxEnd: time.Duration(u64(7)), peakBitRate: uint32(u32(7)),
+		minDTS:      time.Duration(u64(6)),
+		maxEnd:      time.Duration(u64(7)),
+		peakBitRate: uint32(u32(7)),
 		priorCounts: tally{payloadBytes: u64(8), samples: u64(9), chunks: u32(0), keyframes: u32(1), mediaSegments: u32(2)},
 		counts:      tally{payloadBytes: u32(3), samples: u32(4), chunks: u32(5), keyframes: u32(6), mediaSegments: 1},
 	}

@@ -24,7 +24,8 @@ func (m *MP4) Fingerprint() string {
 		// Hash a run boundary only if it affects the download's bytes. That is the case at a
 		// discontinuity and where silence is inserted. It is also the case if sidx references cover
 		// several segments, because a reference never spans two runs.
-		if i > 0 && p.segmentsPerRef <= 1 && p.silence.frames == 0 && p.continues(&m.pieces[i-1]) {
+		isSeamless := i > 0 && p.silence.frames == 0 && p.continues(&m.pieces[i-1])
+		if isSeamless && p.segmentsPerRef <= 1 {
 			continue
 		}
 		fmt.Fprintln(h, p.run.Epoch, p.run.Index, p.run.First, p.offset, p.shift, p.begin, p.segmentsPerRef)

@@ -171,12 +171,21 @@ func (f Format) selects(run *Run, mainRuns []Run) bool {
 		return true
 	}
 	if run.Rendition != media.Main {
-		start := Position{run.Epoch, run.First}
-		for i := range mainRuns {
-			if i == 0 || (Position{mainRuns[i].Epoch, mainRuns[i].First}).compare(start) <= 0 {
-				run = &mainRuns[i]
-			}
-		}
+		run = mainRunAt(run, mainRuns)
 	}
 	return f.includes(run.format())
+}
+
+// mainRunAt returns the last of the main rendition's runs that starts no later than run, or else
+// the first one. It returns run itself if the main rendition has no runs.
+func mainRunAt(run *Run, mainRuns []Run) *Run {
+	start := Position{Epoch: run.Epoch, Number: run.First}
+	found := run
+	for i := range mainRuns {
+		mainStart := Position{Epoch: mainRuns[i].Epoch, Number: mainRuns[i].First}
+		if i == 0 || mainStart.compare(start) <= 0 {
+			found = &mainRuns[i]
+		}
+	}
+	return found
 }

@@ -229,10 +229,28 @@ func (r *Recording) PrepareHashes(ctx context.Context) error {
 	if view.shift == 0 && !slices.ContainsFunc(view.Runs(media.Main), func(run Run) bool { return run.UsesTS() }) {
 		return nil
 	}
+	if err := r.pruneHashCache(view); err != nil {
+		return err
+	}
+	hasher := view.Hasher()
+	for m := range view.allMerged() {
+		start := time.Now()
+		_, _ = hasher.Sum(m)
+		select {
+		case <-ctx.Done():
+			return ctx.Err()
+		case <-time.After(time.Since(start)):
+		}
+	}
+	return nil
+}
+
+// pruneHashCache drops the cached hashes of earlier trims. It keeps those of the whole recording
+// and of view, which is the current trim.
+func (r *Recording) pruneHashCache(view *Recording) error {
 	path := filepath.Join(r.dir, HashCacheFile)
 	b, _ := os.ReadFile(path)
-	// Move the records that the whole recording or the current trim needs from unused to kept. The
-	// records that remain in unused belong to earlier trims.
+	// Move the records that are needed from unused to kept.
 	unused, kept := parseHashCache(b), b[:0]
 	for _, rec := range []*Recording{r.Whole(), view} {
 		for m := range rec.allMerged() {
@@ -254,16 +272,6 @@ func (r *Recording) PrepareHashes(ctx context.Context) error {
 	whole.mu.Lock()
 	whole.hasher = weak.Pointer[hashState]{}
 	whole.mu.Unlock()
-	hasher := view.Hasher()
-	for m := range view.allMerged() {
-		start := time.Now()
-		_, _ = hasher.Sum(m)
-		select {
-		case <-ctx.Done():
-			return ctx.Err()
-		case <-time.After(time.Since(start)):
-		}
-	}
 	return nil
 }
 

@@ -121,15 +121,8 @@ func (j *audioJoiner) add(p *downloadPiece, span audioSpan, init []byte) error {
 			return err
 		}
 		hole := span.start - rescale(j.end-shift, timescale, audio.timescale)
-		s := silence{frame: codec.Silence(), frameTicks: max(codec.FrameTicks(audio.timescale), 1), segments: span.segments}
-		if j.fillsLongHoles && hole/s.frameTicks >= maxSamples {
-			s = lengthenOpus(s)
-		}
-		s.frames = max(hole+s.frameTicks/2, 0) / s.frameTicks // rounded to the nearest frame
-		s.start = span.start - s.frames*s.frameTicks
-		// Fill the hole, unless the codec has no silent frame, or the hole lasts many minutes per
-		// segment, which would take too much memory.
-		if s.frame != nil && (s.frames <= s.segments*maxSamples || j.fillsLongHoles && s.frames <= maxLongSilence) {
+		s := j.planSilence(codec, audio.timescale, hole, span)
+		if j.canInsert(&s) {
 			p.silence = s
 			audio.offset = j.end - shift - rescale(s.start, audio.timescale, timescale)
 		}
@@ -137,6 +130,27 @@ func (j *audioJoiner) add(p *downloadPiece, span audioSpan, init []byte) error {
 	j.previous, j.hadAudio = p, hasAudio
 	j.end = rescale(span.end, audio.timescale, timescale) + shift + audio.offset
 	return nil
+}
+
+// planSilence returns the whole frames of silence that best fill a hole before span. The hole's
+// length and span are in the given timescale, which is the recorded one.
+func (j *audioJoiner) planSilence(codec media.Codec, timescale uint32, hole int64, span audioSpan) silence {
+	s := silence{frame: codec.Silence(), frameTicks: max(codec.FrameTicks(timescale), 1), segments: span.segments}
+	if j.fillsLongHoles && hole/s.frameTicks >= maxSamples {
+		s = lengthenOpus(s)
+	}
+	s.frames = max(hole+s.frameTicks/2, 0) / s.frameTicks // rounded to the nearest frame
+	s.start = span.start - s.frames*s.frameTicks
+	return s
+}
+
+// canInsert reports whether a hole can be filled with s. It cannot if the codec has no silent
+// frame, or if the hole lasts many minutes per segment, which would take too much memory.
+func (j *audioJoiner) canInsert(s *silence) bool {
+	if s.frame == nil {
+		return false
+	}
+	return s.frames <= s.segments*maxSamples || j.fillsLongHoles && s.frames <= maxLongSilence
 }
 
 // codecOf returns the audio codec of an init segment that has the given sample description.

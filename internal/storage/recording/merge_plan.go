@@ -2,6 +2,7 @@ package recording
 
 import (
 	"cmp"
+	"maps"
 	"math"
 	"slices"
 )
@@ -67,30 +68,32 @@ func (m *MergePlan) Bytes() (n int64) {
 // differ, the run with more media wins.
 func PlanMerge(local, remote []Listing) MergePlan {
 	var m MergePlan
-	// Group the runs by init segment. Element 0 holds the local runs, and element 1 the remote
-	// runs.
-	runsByInit := map[Name][2][]runPrefix{}
-	for side, all := range [...][]Listing{local, remote} {
-		for i := range all {
-			if len(all[i].entries) == 0 {
-				continue
-			}
-			key := all[i].Run.name()
-			key.Piece = 0 // the rest of the name identifies the init segment
-			both := runsByInit[key]
-			both[side] = append(both[side], runPrefix{&all[i], len(all[i].entries)})
-			runsByInit[key] = both
+	localRuns, remoteRuns := groupByInit(local), groupByInit(remote)
+	keys := slices.Collect(maps.Keys(localRuns))
+	for k := range remoteRuns {
+		if _, isLocal := localRuns[k]; !isLocal {
+			keys = append(keys, k)
 		}
-	}
-	keys := make([]Name, 0, len(runsByInit))
-	for k := range runsByInit {
-		keys = append(keys, k)
 	}
 	slices.SortFunc(keys, Name.Compare)
 	for _, k := range keys {
-		m.planForInit(runsByInit[k][0], runsByInit[k][1])
+		m.planForInit(localRuns[k], remoteRuns[k])
 	}
 	return m
+}
+
+// groupByInit groups the runs that have segments by their init segment.
+func groupByInit(all []Listing) map[Name][]runPrefix {
+	groups := map[Name][]runPrefix{}
+	for i := range all {
+		if len(all[i].entries) == 0 {
+			continue
+		}
+		key := all[i].Run.name()
+		key.Piece = 0 // the rest of the name identifies the init segment
+		groups[key] = append(groups[key], runPrefix{Listing: &all[i], count: len(all[i].entries)})
+	}
+	return groups
 }
 
 // runPrefix is the leading part of a run, given as a number of segments. Planning lowers that
@@ -114,15 +117,7 @@ func (m *MergePlan) planForInit(local, remote []runPrefix) {
 	}
 	slices.SortFunc(local, byFirst)
 	slices.SortFunc(remote, byFirst)
-	// Local runs overlap if an earlier merge crashed after adding a Piece but before applying its
-	// Cut. Shorten the earlier run in that case.
-	for i := range local {
-		for j := i + 1; j < len(local); j++ {
-			if local[i].count > 0 && local[j].Run.First < local[i].end() {
-				local[i].count = int(local[j].Run.First - local[i].Run.First)
-			}
-		}
-	}
+	trimOverlaps(local)
 	for i := range remote {
 		for j := range local {
 			resolveConflict(&local[j], &remote[i])
@@ -132,14 +127,32 @@ func (m *MergePlan) planForInit(local, remote []runPrefix) {
 	for i := range remote {
 		m.addMissing(local, &remote[i], planned)
 	}
+	m.addCuts(local)
+}
+
+// trimOverlaps shortens each of the sorted local runs to where a later one starts. Local runs
+// overlap if an earlier merge crashed after adding a Piece but before applying its Cut.
+func trimOverlaps(local []runPrefix) {
 	for i := range local {
-		if prefix := &local[i]; prefix.count < len(prefix.entries) {
-			// Planning has shortened this local run, so it must be cut. The exception is a run with
-			// no segments left whose files a new piece of the same name overwrites: a cut would
-			// delete that piece.
-			if prefix.count > 0 || !slices.ContainsFunc(m.Pieces, func(p Piece) bool { return p.Run.Name == prefix.Run.Name }) {
-				m.Cuts = append(m.Cuts, Cut{prefix.Run, prefix.count})
+		for j := i + 1; j < len(local); j++ {
+			if local[i].count > 0 && local[j].Run.First < local[i].end() {
+				local[i].count = int(local[j].Run.First - local[i].Run.First)
 			}
+		}
+	}
+}
+
+// addCuts adds a Cut for each local run that planning has shortened. The exception is a run with no
+// segments left whose files a new piece of the same name overwrites: a cut would delete that piece.
+func (m *MergePlan) addCuts(local []runPrefix) {
+	for _, prefix := range local {
+		if prefix.count >= len(prefix.entries) {
+			continue
+		}
+		hasSameName := func(p Piece) bool { return p.Run.Name == prefix.Run.Name }
+		isOverwritten := prefix.count <= 0 && slices.ContainsFunc(m.Pieces, hasSameName)
+		if !isOverwritten {
+			m.Cuts = append(m.Cuts, Cut{Run: prefix.Run, N: prefix.count})
 		}
 	}
 }

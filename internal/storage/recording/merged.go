@@ -29,8 +29,11 @@ type RunSegment struct {
 // number, the same epoch and init segment (Run.Index), and no discontinuity that leaves time
 // missing.
 func (s *RunSegment) Follows(previous *RunSegment) bool {
-	return (!s.Discontinuity || previous.endsAt(s.Start)) && s.Number == previous.Number+1 &&
-		s.Run.Epoch == previous.Run.Epoch && s.Run.Index == previous.Run.Index
+	leavesTimeMissing := s.Discontinuity && !previous.endsAt(s.Start)
+	if leavesTimeMissing || s.Number != previous.Number+1 {
+		return false
+	}
+	return s.Run.Epoch == previous.Run.Epoch && s.Run.Index == previous.Run.Index
 }
 
 // endsAt reports whether s ends at the given decode time. A run that began after a gap keeps its
@@ -76,31 +79,54 @@ func (m Merged) hasRoom() bool {
 func (r *Recording) Merged(id media.RenditionID) iter.Seq2[Merged, error] {
 	return func(yield func(Merged, error) bool) {
 		var m Merged
-		for _, run := range r.Runs(id) {
-			for from, n := 0, r.Len(run); from < n; from += indexBatch {
-				segments, err := r.Segments(run, from, from+indexBatch)
-				if err != nil {
-					if !yield(nil, err) {
-						return
-					}
-					break
+		for s, err := range r.runSegments(id) {
+			if err != nil {
+				if !yield(nil, err) {
+					return
 				}
-				for _, segment := range segments {
-					s := RunSegment{&run, segment}
-					if len(m) > 0 && !m.accepts(&s) {
-						if !yield(m, nil) {
-							return
-						}
-						m = m[:0]
-					}
-					m = append(m, s)
-				}
+				continue
 			}
+			if len(m) > 0 && !m.accepts(&s) {
+				if !yield(m, nil) {
+					return
+				}
+				m = m[:0]
+			}
+			m = append(m, s)
 		}
 		if len(m) > 0 {
 			yield(m, nil)
 		}
 	}
+}
+
+// runSegments iterates over the segments of all of a rendition's runs. An unreadable index yields
+// an error, and the iteration continues with the next run.
+func (r *Recording) runSegments(id media.RenditionID) iter.Seq2[RunSegment, error] {
+	return func(yield func(RunSegment, error) bool) {
+		for _, run := range r.Runs(id) {
+			if !r.yieldRun(&run, yield) {
+				return
+			}
+		}
+	}
+}
+
+// yieldRun yields a run's segments up to the first error. It returns false if yield does.
+func (r *Recording) yieldRun(run *Run, yield func(RunSegment, error) bool) bool {
+	count := r.Len(*run)
+	for from := 0; from < count; from += indexBatch {
+		segments, err := r.Segments(*run, from, from+indexBatch)
+		if err != nil {
+			return yield(RunSegment{}, err)
+		}
+		for _, segment := range segments {
+			if !yield(RunSegment{Run: run, Segment: segment}, nil) {
+				return false
+			}
+		}
+	}
+	return true
 }
 
 // FindMerged returns the segments that a merged segment's file name refers to. It returns false

@@ -14,173 +14,6 @@ import (
 // Handler types of tracks (ISO/IEC 14496-12, sections 12.1.1 and 12.2.1).
 const videoHandler, audioHandler = "vide", "soun"
 
-// trackInit is a track's description in an init segment.
-type trackInit struct {
-	id        uint32
-	handler   string // "vide" or "soun"
-	timescale uint32
-	trak      []byte   // the whole box
-	entries   [][]byte // sample entries from stsd
-	trex      []byte   // the whole box
-}
-
-// movieInit is a parsed init segment.
-type movieInit struct {
-	ftyp, mvhd []byte // whole boxes
-	timescale  uint32 // from the mvhd box
-	tracks     []trackInit
-}
-
-// parseInit parses an init segment. The result aliases b. Errors wrap ErrDamaged.
-func parseInit(b []byte) (*movieInit, error) {
-	m := &movieInit{}
-	if err := m.read(b); err != nil {
-		return nil, fmt.Errorf("read init segment: %w", err)
-	}
-	return m, nil
-}
-
-// read fills in m from the init segment b.
-func (m *movieInit) read(b []byte) error {
-	top, err := parseBoxes(b)
-	if err != nil {
-		return err
-	}
-	ftyp, err := childBox(top, "ftyp")
-	if err != nil {
-		return err
-	}
-	m.ftyp = ftyp.data
-	moov, err := childBox(top, "moov")
-	if err != nil {
-		return err
-	}
-	parts, err := parseBoxes(moov.body())
-	if err != nil {
-		return err
-	}
-	mvhd, err := childBox(parts, "mvhd")
-	if err != nil {
-		return err
-	}
-	m.mvhd = mvhd.data
-	if m.timescale, err = parseTimescale(mvhd); err != nil {
-		return err
-	}
-	mvex, err := childBox(parts, "mvex")
-	if err != nil {
-		return err
-	}
-	for _, piece := range parts {
-		if piece.name != "trak" {
-			continue
-		}
-		t, err := parseTrak(piece)
-		if err != nil {
-			return err
-		}
-		if t.trex, err = trexOf(mvex, t.id); err != nil {
-			return err
-		}
-		m.tracks = append(m.tracks, t)
-	}
-	if len(m.tracks) == 0 {
-		return fmt.Errorf("no track: %w", ErrDamaged)
-	}
-	return nil
-}
-
-// parseTimescale returns the timescale of an mvhd or mdhd box. Both boxes start with the same
-// fields (ISO/IEC 14496-12, sections 8.2.2 and 8.4.2).
-func parseTimescale(b box) (uint32, error) {
-	// The byte after the box header is the version. Version 1 has two 64-bit times before the field.
-	at := 20
-	if len(b.data) > boxHeaderSize && b.data[boxHeaderSize] == 1 {
-		at = 28
-	}
-	if len(b.data) < at+4 || binary.BigEndian.Uint32(b.data[at:]) == 0 {
-		return 0, fmt.Errorf("no timescale in %q: %w", b.name, ErrDamaged)
-	}
-	return binary.BigEndian.Uint32(b.data[at:]), nil
-}
-
-// trackIDOffset returns the offset of the track ID in a tkhd box.
-func trackIDOffset(tkhd box) (at int, err error) {
-	// As in parseTimescale, the offset depends on the box's version.
-	at = 20
-	if len(tkhd.data) > boxHeaderSize && tkhd.data[boxHeaderSize] == 1 {
-		at = 28
-	}
-	if len(tkhd.data) < at+4 {
-		return 0, fmt.Errorf("truncated tkhd: %w", ErrDamaged)
-	}
-	return at, nil
-}
-
-// parseTrak parses a trak box. It leaves the trex field for the caller to set.
-func parseTrak(b box) (t trackInit, err error) {
-	t.trak = b.data
-	tkhd, err := findBox(b.body(), "tkhd")
-	if err != nil {
-		return t, err
-	}
-	at, err := trackIDOffset(tkhd)
-	if err != nil {
-		return t, err
-	}
-	t.id = binary.BigEndian.Uint32(tkhd.data[at:])
-	mdhd, err := findBox(b.body(), "mdia", "mdhd")
-	if err != nil {
-		return t, err
-	}
-	if t.timescale, err = parseTimescale(mdhd); err != nil {
-		return t, err
-	}
-	hdlr, err := findBox(b.body(), "mdia", "hdlr")
-	if err != nil {
-		return t, err
-	}
-	// The handler type is the four bytes at offset 16.
-	if len(hdlr.data) < 20 {
-		return t, fmt.Errorf("truncated hdlr: %w", ErrDamaged)
-	}
-	t.handler = string(hdlr.data[16:20])
-	stsd, err := findBox(b.body(), "mdia", "minf", "stbl", "stsd")
-	if err != nil {
-		return t, err
-	}
-	// The number of entries is at offset 12, and the entries follow from offset 16.
-	if len(stsd.data) < 16 {
-		return t, fmt.Errorf("truncated stsd: %w", ErrDamaged)
-	}
-	entries, err := parseBoxes(stsd.data[16:])
-	if err != nil {
-		return t, err
-	}
-	if len(entries) == 0 || uint64(len(entries)) != uint64(binary.BigEndian.Uint32(stsd.data[12:])) {
-		return t, fmt.Errorf("stsd has %d entries: %w", len(entries), ErrDamaged)
-	}
-	for _, e := range entries {
-		t.entries = append(t.entries, e.data)
-	}
-	return t, nil
-}
-
-// trexOf returns a track's trex box.
-func trexOf(mvex box, id uint32) ([]byte, error) {
-	all, err := parseBoxes(mvex.body())
-	if err != nil {
-		return nil, err
-	}
-	for _, b := range all {
-		// A trex box has 32 bytes, with its track ID at offset 12.
-		if b.name == "trex" && len(b.data) == 32 && binary.BigEndian.Uint32(b.data[12:]) == id {
-			return b.data, nil
-		}
-	}
-	return nil, fmt.Errorf("missing trex for track %d: %w", id, ErrDamaged)
-}
-
 // outTrack is a track of a download.
 type outTrack struct {
 	id        uint32
@@ -221,23 +54,13 @@ func (m *movie) addInit(parsed *movieInit, mute bool) ([]trackMapping, error) {
 			mappings = append(mappings, trackMapping{id: t.id, track: mutedTrack})
 			continue
 		}
-		trackIndex := slices.IndexFunc(m.tracks, func(output *outTrack) bool { return output.handler == t.handler })
-		if trackIndex < 0 {
-			t.trak, t.trex = bytes.Clone(t.trak), bytes.Clone(t.trex)
-			trackIndex = len(m.tracks)
-			m.tracks = append(m.tracks, &outTrack{id: uint32(trackIndex + 1), handler: t.handler, timescale: t.timescale, template: t})
-		}
-		output := m.tracks[trackIndex]
+		output := m.ensureTrack(t)
 		// A run may have only one track of each kind, with distinct IDs and one sample entry each.
 		duplicate := slices.ContainsFunc(mappings, func(mapping trackMapping) bool { return mapping.track == output || mapping.id == t.id })
 		if duplicate || len(t.entries) != 1 {
 			return nil, fmt.Errorf("read init segment: more than one track or sample entry of a kind: %w", ErrDamaged)
 		}
-		entryIndex := slices.IndexFunc(output.entries, func(b []byte) bool { return bytes.Equal(b, t.entries[0]) })
-		if entryIndex < 0 {
-			entryIndex = len(output.entries)
-			output.entries = append(output.entries, bytes.Clone(t.entries[0]))
-		}
+		entryIndex := output.ensureEntry(t.entries[0])
 		paramSets, err := parameterSets(t.entries[0])
 		if err != nil {
 			return nil, err
@@ -251,6 +74,26 @@ func (m *movie) addInit(parsed *movieInit, mute bool) ([]trackMapping, error) {
 		})
 	}
 	return mappings, nil
+}
+
+// ensureTrack returns the movie's track with t's handler type, and adds it if it is missing.
+func (m *movie) ensureTrack(t trackInit) *outTrack {
+	if i := slices.IndexFunc(m.tracks, func(output *outTrack) bool { return output.handler == t.handler }); i >= 0 {
+		return m.tracks[i]
+	}
+	t.trak, t.trex = bytes.Clone(t.trak), bytes.Clone(t.trex)
+	output := &outTrack{id: uint32(len(m.tracks) + 1), handler: t.handler, timescale: t.timescale, template: t}
+	m.tracks = append(m.tracks, output)
+	return output
+}
+
+// ensureEntry returns the index of a sample entry in t.entries, and adds it if it is missing.
+func (t *outTrack) ensureEntry(entry []byte) int {
+	if i := slices.IndexFunc(t.entries, func(b []byte) bool { return bytes.Equal(b, entry) }); i >= 0 {
+		return i
+	}
+	t.entries = append(t.entries, bytes.Clone(entry))
+	return len(t.entries) - 1
 }
 
 // trackMapping maps a run's track to a track of the download.
@@ -268,13 +111,21 @@ type trackMapping struct {
 func parameterSets(entry []byte) ([]byte, error) {
 	// The offset of the child boxes in a visual sample entry (ISO/IEC 14496-12, section 12.1.3).
 	const children = boxHeaderSize + 78
-	if string(entry[4:boxHeaderSize]) == "hvc1" && len(entry) >= children {
-		return h265ParameterSets(entry[children:])
-	}
-	if name := string(entry[4:boxHeaderSize]); name != "avc1" && name != "avc3" || len(entry) < children {
+	if len(entry) < children {
 		return nil, nil
 	}
-	avcC, err := findBox(entry[children:], "avcC")
+	switch string(entry[4:boxHeaderSize]) {
+	case "hvc1":
+		return h265ParameterSets(entry[children:])
+	case "avc1", "avc3":
+		return h264ParameterSets(entry[children:])
+	}
+	return nil, nil
+}
+
+// h264ParameterSets is like parameterSets for the child boxes of an avc1 or avc3 sample entry.
+func h264ParameterSets(children []byte) ([]byte, error) {
+	avcC, err := findBox(children, "avcC")
 	if err != nil {
 		return nil, err
 	}

@@ -164,12 +164,9 @@ func (m *MP4) layOutTimes() error {
 	for i := range m.pieces {
 		p := &m.pieces[i]
 		// A piece on the same clock as the previous piece keeps its shift, which preserves the time
-		// between them. Any other piece is shifted to start where the download so far ends. So is one
-		// after missing segments, whose time a playlist leaves out too.
-		isNext := i > 0 && p.run.First <= m.pieces[i-1].last.Number+1
-		sameEpoch := isNext && !p.run.Discontinuity && m.pieces[i-1].run.Epoch == p.run.Epoch
-		if sameEpoch || i > 0 && p.continues(&m.pieces[i-1]) {
-			p.shift = m.pieces[i-1].shift // continues on the same clock
+		// between them. Any other piece is shifted to start where the download so far ends.
+		if i > 0 && p.sharesClockWith(&m.pieces[i-1]) {
+			p.shift = m.pieces[i-1].shift
 		} else {
 			p.shift = m.duration - p.last.minDTS
 		}
@@ -190,6 +187,14 @@ func (m *MP4) layOutTimes() error {
 		}
 	}
 	return nil
+}
+
+// sharesClockWith reports whether p's decode times go on from those of the previous piece. They do
+// not after missing segments, whose time a playlist leaves out too.
+func (p *downloadPiece) sharesClockWith(previous *downloadPiece) bool {
+	isNext := p.run.First <= previous.last.Number+1
+	isUnbroken := isNext && !p.run.Discontinuity && previous.run.Epoch == p.run.Epoch
+	return isUnbroken || p.continues(previous)
 }
 
 // layOutBytes computes each piece's byte offset, and returns the total size of the media.

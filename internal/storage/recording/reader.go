@@ -136,16 +136,7 @@ func (r *Reader) readSegment(p []byte, offset int64) (int, error) {
 	if offset < int64(len(a.head)) {
 		return copy(p, a.head[offset:]), nil
 	}
-	contains := func(k int) bool {
-		return offset >= a.chunks[k].dstOffset && (k+1 == len(a.chunks) || offset < a.chunks[k+1].dstOffset)
-	}
-	// A sequential read is in the current chunk or the next one. Search only after a seek.
-	if r.chunkIndex+1 < len(a.chunks) && contains(r.chunkIndex+1) {
-		r.chunkIndex++
-	} else if !contains(r.chunkIndex) {
-		r.chunkIndex = sort.Search(len(a.chunks), func(k int) bool { return a.chunks[k].dstOffset > offset }) - 1
-	}
-	c := &a.chunks[r.chunkIndex]
+	c := r.seekChunk(offset)
 	offset -= c.dstOffset
 	if c.generated != nil {
 		return copy(p, c.generated[offset:]), nil
@@ -161,6 +152,22 @@ func (r *Reader) readSegment(p []byte, offset int64) (int, error) {
 	}
 	b := r.buffer[c.srcOffset+offset-r.bufferOffset:]
 	return copy(p, b[:min(int64(len(b)), c.size-offset)]), nil
+}
+
+// seekChunk sets r.chunkIndex to the chunk that contains an offset in the current segment, and
+// returns that chunk.
+func (r *Reader) seekChunk(offset int64) *placedChunk {
+	chunks := r.assembly.chunks
+	contains := func(k int) bool {
+		return offset >= chunks[k].dstOffset && (k+1 == len(chunks) || offset < chunks[k+1].dstOffset)
+	}
+	// A sequential read is in the current chunk or the next one. Search only after a seek.
+	if r.chunkIndex+1 < len(chunks) && contains(r.chunkIndex+1) {
+		r.chunkIndex++
+	} else if !contains(r.chunkIndex) {
+		r.chunkIndex = sort.Search(len(chunks), func(k int) bool { return chunks[k].dstOffset > offset }) - 1
+	}
+	return &chunks[r.chunkIndex]
 }
 
 // readSidx reads at an offset in a sidx box.

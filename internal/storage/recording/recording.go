@@ -106,6 +106,18 @@ func (r *Recording) refresh() error {
 	if err != nil {
 		return err
 	}
+	runs, err := r.readRuns(names)
+	if err != nil {
+		return err
+	}
+	slices.SortFunc(runs, compareRuns)
+	r.runs, r.dirModTime, r.listedAt = runs, info.ModTime(), now
+	return nil
+}
+
+// readRuns returns the descriptions of the named runs, except for those without a valid header. It
+// reads only the headers that are not cached yet. The caller must hold r.mu.
+func (r *Recording) readRuns(names []Name) (_ []Run, err error) {
 	runs := make([]Run, 0, len(names))
 	for _, n := range names {
 		key := n.String()
@@ -116,15 +128,13 @@ func (r *Recording) refresh() error {
 				continue // still being created, just deleted, or corrupt
 			}
 			if err != nil {
-				return fmt.Errorf("open recording: %w", err)
+				return nil, fmt.Errorf("open recording: %w", err)
 			}
 			r.headers[key] = run
 		}
 		runs = append(runs, run)
 	}
-	slices.SortFunc(runs, compareRuns)
-	r.runs, r.dirModTime, r.listedAt = runs, info.ModTime(), now
-	return nil
+	return runs, nil
 }
 
 // listRuns returns the sorted names of the runs in dir.

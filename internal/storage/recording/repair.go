@@ -59,7 +59,8 @@ func Repair(dir string) (RepairReport, error) {
 		if !isIndex || !ok {
 			// The file is not a run's index. Report it, unless it is a media file that has an
 			// index.
-			if mediaStem, isMedia := strings.CutSuffix(f.Name(), mediaExt); !isMedia || !hasIndex(files, mediaStem) {
+			mediaStem, isMedia := strings.CutSuffix(f.Name(), mediaExt)
+			if !isMedia || !hasIndex(files, mediaStem) {
 				report.Damaged = append(report.Damaged, f.Name())
 			}
 			continue
@@ -171,15 +172,9 @@ func (w *Writer) repair(name Name, report *RepairReport) error {
 // rebuilds the later entries from the media.
 func (w *Writer) findValidPrefix(s *scanner, count int, mediaSize int64) error {
 	idx := &index{run: w.run, file: w.index, entryCount: count}
-	// Drop the trailing entries that are corrupt or whose media is not all in the file.
-	for ; count > 0; count-- {
-		e, err := idx.readEntry(count - 1)
-		if err == nil && e.end() <= mediaSize {
-			break
-		}
-		if err != nil && !errors.Is(err, ErrDamaged) {
-			return err
-		}
+	count, err := countWithoutTornEnd(idx, count, mediaSize)
+	if err != nil {
+		return err
 	}
 	w.entryCount, w.last = max(0, count-verifiedSegments), nil
 	if w.entryCount > 0 {
@@ -190,17 +185,9 @@ func (w *Writer) findValidPrefix(s *scanner, count int, mediaSize int64) error {
 		w.last = &e
 	}
 	for ; w.entryCount < count; w.entryCount++ {
-		e, err := idx.readEntry(w.entryCount)
-		// An entry that does not start where the previous one ends, or does not match its chunks,
-		// ends the valid prefix. That is not an error, because the caller rebuilds the rest.
-		if err == nil && w.last != nil && e.Offset != w.last.end() {
-			return nil
-		}
-		if err == nil {
-			err = w.checkChunks(s, &e)
-		}
+		e, err := w.verifyNextEntry(s, idx)
 		if errors.Is(err, ErrDamaged) {
-			return nil
+			return nil // the valid prefix ends here, and the caller rebuilds the rest
 		}
 		if err != nil {
 			return err
@@ -208,6 +195,35 @@ func (w *Writer) findValidPrefix(s *scanner, count int, mediaSize int64) error {
 		w.last = &e
 	}
 	return nil
+}
+
+// countWithoutTornEnd lowers a count of index entries by the trailing ones that are corrupt or
+// whose media is not all in the file.
+func countWithoutTornEnd(idx *index, count int, mediaSize int64) (int, error) {
+	for ; count > 0; count-- {
+		e, err := idx.readEntry(count - 1)
+		if err == nil && e.end() <= mediaSize {
+			break
+		}
+		if err != nil && !errors.Is(err, ErrDamaged) {
+			return 0, err
+		}
+	}
+	return count, nil
+}
+
+// verifyNextEntry returns the entry after w.last. The error wraps ErrDamaged if the entry is
+// corrupt, does not start where w.last ends, or does not match its chunks.
+func (w *Writer) verifyNextEntry(s *scanner, idx *index) (entry, error) {
+	e, err := idx.readEntry(w.entryCount)
+	if err != nil {
+		return entry{}, err
+	}
+	if w.last != nil && e.Offset != w.last.end() {
+		return entry{}, ErrDamaged
+	}
+	err = w.checkChunks(s, &e)
+	return e, err
 }
 
 // Segment durations for recovered media, whose original boundaries are unknown. They approximate

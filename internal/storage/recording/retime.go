@@ -46,15 +46,7 @@ func (r *Recording) Retimed() (*Recording, error) {
 	for _, run := range r.runs {
 		source := run
 		if view.Shift(&run) > 0 {
-			// The new name has no index file. A runCut makes openIndex use the recorded run's
-			// file, so an untrimmed run gets a runCut that covers all of its segments.
-			if run.cut == nil {
-				run.cut = &runCut{source: run, count: r.Len(run)}
-			}
-			// Piece is part of the name. Derive it from the shift, so that each shift has its own
-			// name. The top bit keeps it distinct from the piece numbers of recorded runs.
-			run.Piece = 1<<31 | crc32.Checksum(fmt.Appendf(nil, "%s %d", run.Name, view.shift), castagnoli)
-			run.Name = run.name().String()
+			run = r.renameShifted(run, view.shift)
 		}
 		view.runs = append(view.runs, run)
 		files.sources[run.Name] = source
@@ -62,6 +54,20 @@ func (r *Recording) Retimed() (*Recording, error) {
 	// Despite its name, the field remote can replace any media files, also local ones.
 	view.remote = files
 	return view, nil
+}
+
+// renameShifted returns a run under the name that it has when its times are shifted.
+func (r *Recording) renameShifted(run Run, shift time.Duration) Run {
+	// The new name has no index file. A runCut makes openIndex use the recorded run's file, so an
+	// untrimmed run gets a runCut that covers all of its segments.
+	if run.cut == nil {
+		run.cut = &runCut{source: run, count: r.Len(run)}
+	}
+	// Piece is part of the name. Derive it from the shift, so that each shift has its own name. The
+	// top bit keeps it distinct from the piece numbers of recorded runs.
+	run.Piece = 1<<31 | crc32.Checksum(fmt.Appendf(nil, "%s %d", run.Name, shift), castagnoli)
+	run.Name = run.name().String()
+	return run
 }
 
 // minDTS returns the lowest decode time of a run.
