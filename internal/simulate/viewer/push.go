@@ -138,39 +138,51 @@ func (p *Push) Write(data []byte) (int, error) {
 	if p.OnData != nil {
 		p.OnData(data)
 	}
-	// Until the catalog (the list of tracks) is complete, collect all data and search it as text
-	// for the live state and for the end of the catalog.
 	if p.catalogReady != nil {
-		p.catalog = append(p.catalog, data...)
-		if len(p.live) == 0 && bytes.Contains(p.catalog, []byte(`"state":"live"`)) {
-			p.live <- struct{}{}
-		}
-		if catalogEnd.Match(p.catalog) {
-			p.catalogReady <- p.catalog
-			p.catalogReady, p.catalog = nil, nil
-		}
+		p.collectCatalog(data)
 	}
-	now, previous, c := time.Now(), p.lastDataAt, p.Counts
+	now, previous := time.Now(), p.lastDataAt
 	p.lastDataAt = now
-	if !c.enabled.Load() {
-		return len(data), nil
+	if p.Counts.enabled.Load() {
+		p.measure(data, now, previous)
 	}
+	return len(data), nil
+}
+
+// collectCatalog collects all data until the catalog (the list of tracks) is complete, and searches
+// it as text for the live state and for the end of the catalog. The caller must hold p.mu.
+func (p *Push) collectCatalog(data []byte) {
+	p.catalog = append(p.catalog, data...)
+	if len(p.live) == 0 && bytes.Contains(p.catalog, []byte(`"state":"live"`)) {
+		p.live <- struct{}{}
+	}
+	if catalogEnd.Match(p.catalog) {
+		p.catalogReady <- p.catalog
+		p.catalogReady, p.catalog = nil, nil
+	}
+}
+
+// measure updates the counters for data that has arrived now. previous is when data last arrived,
+// or zero. The caller must hold p.mu.
+func (p *Push) measure(data []byte, now, previous time.Time) {
+	c := p.Counts
 	c.Bytes.Add(int64(len(data)))
 	if pause := now.Sub(previous); pause > maxPause && !previous.IsZero() {
 		c.Stalls.Add(1)
 		c.StallTime.Add(int64(pause - maxPause))
 	}
-	if p.ReadMarks {
-		stamp.Scan(data, func(_ int, m stamp.Mark) {
-			if m.Kind == stamp.Video {
-				c.FrameLatency.Add(now.Sub(m.Sent))
-				if p.OnFrame != nil {
-					p.OnFrame(m)
-				}
-			}
-		})
+	if !p.ReadMarks {
+		return
 	}
-	return len(data), nil
+	stamp.Scan(data, func(_ int, m stamp.Mark) {
+		if m.Kind != stamp.Video {
+			return
+		}
+		c.FrameLatency.Add(now.Sub(m.Sent))
+		if p.OnFrame != nil {
+			p.OnFrame(m)
+		}
+	})
 }
 
 func (p *Push) readSocket(ctx context.Context, addr string, secure bool) error {

@@ -157,7 +157,20 @@ func (v *Viewer) join() (playlist, error) {
 	if err := v.fetchInit(p); err != nil {
 		return p, err
 	}
-	// Go back from the live edge by the hold-back, and then further to an independent part.
+	v.player, v.firstSent = player{}, time.Time{} // restart the player
+	for _, q := range p.startingParts() {
+		// These parts were published before the viewer joined, so they do not count toward the
+		// latency.
+		if err := v.fetchPart(q, false); err != nil {
+			return p, err
+		}
+	}
+	return p, nil
+}
+
+// startingParts returns the parts with which a player starts. It goes back from the live edge by
+// the hold-back, and then further to an independent part. The playlist must have a part.
+func (p *playlist) startingParts() []part {
 	i, remaining := len(p.parts), p.holdBack
 	for i > 0 && remaining > 0 {
 		i--
@@ -168,15 +181,7 @@ func (v *Viewer) join() (playlist, error) {
 	for i > 0 && !p.parts[i].independent {
 		i--
 	}
-	v.player, v.firstSent = player{}, time.Time{} // restart the player
-	for _, q := range p.parts[i:] {
-		// These parts were published before the viewer joined, so they do not count toward the
-		// latency.
-		if err := v.fetchPart(q, false); err != nil {
-			return p, err
-		}
-	}
-	return p, nil
+	return p.parts[i:]
 }
 
 // reload makes a blocking reload for the next part.
@@ -209,7 +214,8 @@ func (v *Viewer) catchUp(p playlist) error {
 		i--
 	}
 	// Count a skip if segments have left the playlist before this viewer could fetch them.
-	if i == 0 && len(p.parts) > 0 && p.parts[0].segment > v.lastPart.segment+1 && v.counts.enabled.Load() {
+	hasMissedSegments := i == 0 && len(p.parts) > 0 && p.parts[0].segment > v.lastPart.segment+1
+	if hasMissedSegments && v.counts.enabled.Load() {
 		v.counts.Skips.Add(1)
 	}
 	if i < len(p.parts) {

@@ -162,19 +162,24 @@ type responseHeader struct {
 	closing bool
 }
 
+// parseStatusCode returns the code in a status line such as "HTTP/1.1 200 OK".
+func parseStatusCode(line []byte) (status int, ok bool) {
+	if len(line) < len("HTTP/1.1 200\n") || !bytes.HasPrefix(line, []byte("HTTP/1.")) {
+		return 0, false
+	}
+	status, err := strconv.Atoi(string(line[9:12]))
+	return status, err == nil && status >= 100
+}
+
 func readHeader(r *bufio.Reader) (responseHeader, error) {
 	h := responseHeader{length: -1}
 	line, err := r.ReadSlice('\n')
 	if err != nil {
 		return h, err
 	}
-	if len(line) < len("HTTP/1.1 200\n") || !bytes.HasPrefix(line, []byte("HTTP/1.")) {
-		return h, fmt.Errorf("%w: invalid status line %.40q", ErrMalformedResponse, line)
-	}
-	if h.status, err = strconv.Atoi(string(line[9:12])); err != nil {
-		return h, fmt.Errorf("%w: invalid status line %.40q", ErrMalformedResponse, line)
-	}
-	if h.status < 100 {
+	var ok bool
+	h.status, ok = parseStatusCode(line)
+	if !ok {
 		return h, fmt.Errorf("%w: invalid status line %.40q", ErrMalformedResponse, line)
 	}
 	h.closing = line[7] == '0' // HTTP/1.0 closes the connection after each response
