@@ -96,13 +96,8 @@ type bucketRecording struct {
 func (a *archive) open(session string, replicaUpdatedAt time.Time) (*recording.Recording, error) {
 	a.mu.Lock()
 	entry, cached := a.opened.Get(session)
-	// Drop the cached entry if the replica has changed, or if a failure is due for another attempt.
-	if cached && !entry.replicaUpdatedAt.Equal(replicaUpdatedAt) {
-		entry = nil
-	} else if cached && !entry.failedAt.IsZero() && a.now().Sub(entry.failedAt) > reopenDelay {
-		entry = nil
-	}
-	mustLoad, evicted := entry == nil, ""
+	mustLoad := !cached || entry.isOutdated(replicaUpdatedAt)
+	evicted := "" // the session that has left the cache, if any
 	if mustLoad {
 		entry = &bucketRecording{archive: a, session: session, replicaUpdatedAt: replicaUpdatedAt, ready: make(chan struct{})}
 		// If the cache is full, evict the oldest recording here, to learn whose indexes to delete.
@@ -117,21 +112,36 @@ func (a *archive) open(session string, replicaUpdatedAt time.Time) (*recording.R
 		_ = os.RemoveAll(filepath.Join(a.indexDir, evicted))
 	}
 	if mustLoad {
-		ctx, cancel := context.WithTimeout(a.ctx, bucketOpenTimeout)
-		err := entry.load(ctx, filepath.Join(a.indexDir, session))
-		cancel()
-		a.mu.Lock()
-		if entry.err = err; err != nil {
-			entry.failedAt = a.now()
-		}
-		a.mu.Unlock()
-		close(entry.ready)
-		if err != nil && !errors.Is(err, errBackingOff) {
-			a.log.Warn("failed to open recording in S3", "session", session, "error", err)
-		}
+		a.loadEntry(entry)
 	}
 	<-entry.ready
 	return entry.rec, entry.err
+}
+
+// isOutdated reports whether a cached recording must be opened again, because the replica has changed
+// or a failure is due for another attempt. The caller must hold archive.mu.
+func (br *bucketRecording) isOutdated(replicaUpdatedAt time.Time) bool {
+	if !br.replicaUpdatedAt.Equal(replicaUpdatedAt) {
+		return true
+	}
+	return !br.failedAt.IsZero() && br.archive.now().Sub(br.failedAt) > reopenDelay
+}
+
+// loadEntry loads a new entry of the cache, and wakes the callers that wait for the result.
+func (a *archive) loadEntry(entry *bucketRecording) {
+	ctx, cancel := context.WithTimeout(a.ctx, bucketOpenTimeout)
+	err := entry.load(ctx, filepath.Join(a.indexDir, entry.session))
+	cancel()
+	a.mu.Lock()
+	entry.err = err
+	if err != nil {
+		entry.failedAt = a.now()
+	}
+	a.mu.Unlock()
+	close(entry.ready)
+	if err != nil && !errors.Is(err, errBackingOff) {
+		a.log.Warn("failed to open recording in S3", "session", entry.session, "error", err)
+	}
 }
 
 // load downloads the indexes into dir and opens the recording.

@@ -5,15 +5,12 @@ import (
 	"encoding/json"
 	"errors"
 	"fmt"
-	"path"
 	"slices"
-	"strconv"
 	"strings"
 	"time"
 
 	"shoal/internal/catalog"
 	"shoal/internal/network/rendezvous"
-	"shoal/internal/storage/blob"
 )
 
 // auditInterval is the interval at which the bucket is listed and compared with the replicated
@@ -222,30 +219,9 @@ func (m *Manager) uploadDue(ctx context.Context, nodes []string) error {
 	// hold up smaller recordings.
 	slices.SortStableFunc(sessions, func(x, y string) int { return a.rejectedAt[x].Compare(a.rejectedAt[y]) })
 	for _, session := range sessions {
-		retry := a.retries[session]
-		if m.now().Before(retry.retryAt) {
-			continue
-		}
-		err := m.uploadRecording(ctx, session)
-		if ctx.Err() != nil {
-			return ctx.Err()
-		}
-		if err == nil {
-			delete(a.retries, session)
-			a.metrics.waiting.Dec()
-			m.Wake() // a node's replica may now be surplus
-			continue
-		}
-		if a.backingOff(opRead, opWrite, opDelete) || errors.Is(err, errBackingOff) {
-			a.rejectedAt[session] = m.now()
+		if err := m.tryUpload(ctx, session); err != nil {
 			return err
 		}
-		retry.delay = min(max(2*retry.delay, minBackoff), maxBackoff)
-		if retry.delay == minBackoff { // log only the first failure
-			a.log.Warn("failed to upload recording to S3; retrying", "session", session, "error", err)
-		}
-		retry.retryAt = m.now().Add(retry.delay)
-		a.retries[session] = retry
 	}
 	if inputs.idle {
 		clear(a.rejectedAt)
@@ -256,30 +232,51 @@ func (m *Manager) uploadDue(ctx context.Context, nodes []string) error {
 	return nil
 }
 
+// tryUpload uploads a recording unless it is waiting for a retry. It returns an error only if the pass
+// must end. After a failure that concerns only this recording, it schedules a retry.
+func (m *Manager) tryUpload(ctx context.Context, session string) error {
+	a := m.archive
+	retry := a.retries[session]
+	if m.now().Before(retry.retryAt) {
+		return nil
+	}
+	err := m.uploadRecording(ctx, session)
+	if ctx.Err() != nil {
+		return ctx.Err()
+	}
+	if err == nil {
+		delete(a.retries, session)
+		a.metrics.waiting.Dec()
+		m.Wake() // a node's replica may now be surplus
+		return nil
+	}
+	bucketFailed := a.backingOff(opRead, opWrite, opDelete) || errors.Is(err, errBackingOff)
+	if bucketFailed {
+		a.rejectedAt[session] = m.now()
+		return err
+	}
+	retry.delay = min(max(2*retry.delay, minBackoff), maxBackoff)
+	if retry.delay == minBackoff { // log only the first failure
+		a.log.Warn("failed to upload recording to S3; retrying", "session", session, "error", err)
+	}
+	retry.retryAt = m.now().Add(retry.delay)
+	a.retries[session] = retry
+	return nil
+}
+
 // dueUploads lists the recordings that this node must upload. A recording qualifies if its replica
 // in the bucket is missing or outdated, and this node ranks first among the nodes with a complete
 // replica.
 func (m *Manager) dueUploads(ctx context.Context, nodes []string) (sessions []string, err error) {
-	for after := ""; ; {
-		batch, err := m.catalog.Recordings(ctx, after, batchSize)
-		if err != nil {
-			return nil, fmt.Errorf("list recordings: %w", err)
+	err = m.eachRecording(ctx, func(r *catalog.Recording, replicas []Replica) {
+		if m.shouldUpload(r.Session, replicas, nodes) {
+			sessions = append(sessions, r.Session)
 		}
-		if len(batch) == 0 {
-			return sessions, nil
-		}
-		first := batch[0].Session
-		after = batch[len(batch)-1].Session
-		replicas, err := m.replicasBetween(ctx, first, after)
-		if err != nil {
-			return nil, err
-		}
-		for i := range batch {
-			if session := batch[i].Session; m.shouldUpload(session, replicas[session], nodes) {
-				sessions = append(sessions, session)
-			}
-		}
+	})
+	if err != nil {
+		return nil, err
 	}
+	return sessions, nil
 }
 
 // shouldUpload reports whether a recording meets the conditions of dueUploads. nodes lists the
@@ -307,194 +304,6 @@ func (m *Manager) shouldUpload(session string, replicas []Replica, nodes []strin
 	}
 	isOutdated := newest.At.After(archived.At) && newest.Bytes != archived.Bytes
 	return !archived.Complete || isOutdated
-}
-
-// audit lists the bucket and compares it with the replicated state. It unregisters missing or
-// incomplete replicas so that they are uploaded again, applies deletions that were missed, and
-// queues missing thumbnails. It queues recordings that the state does not mention for recovery.
-func (m *Manager) audit(ctx context.Context) error {
-	a := m.archive
-	// Note the time of the latest deletion first. The audit covers all deletions up to then, and
-	// applyBucketDeletions continues from there.
-	_, latest, err := m.deletedSince(ctx, 0)
-	if err != nil {
-		return err
-	}
-	stored := bucketContents{}
-	err = a.list(ctx, recordingsPrefix, stored.add)
-	if err != nil {
-		return err
-	}
-	if err := a.list(ctx, samplesPrefix, stored.addSampleCache); err != nil {
-		return err
-	}
-	thumbnails := map[string]int64{}
-	err = a.list(ctx, postersPrefix, func(name string, _ int64) error {
-		if thumb, ok := parseThumbnail(name); ok {
-			thumbnails[thumb.video] = max(thumbnails[thumb.video], thumb.version)
-		}
-		return nil
-	})
-	if err != nil {
-		return err
-	}
-	if err := m.reconcileBucket(ctx, stored); err != nil {
-		return err
-	}
-	for video := range thumbnails {
-		if err := m.deleteFromBucket(ctx, video); err != nil {
-			return err
-		}
-	}
-	if err := m.removeKeptVersions(ctx, thumbnails); err != nil {
-		return err
-	}
-	if err := m.queueMissingThumbnails(ctx, thumbnails); err != nil {
-		return err
-	}
-	a.lastAudit, a.deletedUpTo, a.deletedAtCursor, a.deletionsIndex = m.now(), latest, map[string]bool{}, 0
-	return nil
-}
-
-// bucketUsage summarizes a recording's objects in the bucket.
-type bucketUsage struct {
-	bytes       int64
-	hasManifest bool
-}
-
-// bucketContents holds the recordings in a bucket, by session.
-type bucketContents map[string]*bucketUsage
-
-// add counts an object. It is a callback for Bucket.List.
-func (c bucketContents) add(name string, size int64) error {
-	session, file, ok := strings.Cut(strings.TrimPrefix(name, recordingsPrefix), "/")
-	if !ok {
-		return nil
-	}
-	usage := c[session]
-	if usage == nil {
-		usage = &bucketUsage{}
-		c[session] = usage
-	}
-	if file == manifestName {
-		usage.hasManifest = true
-	} else {
-		usage.bytes += size
-	}
-	return nil
-}
-
-// has reports whether a recording of the given size was uploaded completely.
-func (c bucketContents) has(session string, bytes int64) bool {
-	usage := c[session]
-	return usage != nil && usage.hasManifest && usage.bytes == bytes
-}
-
-// reconcileBucket compares the bucket's registered replicas with the objects that the bucket
-// actually stores. It handles damaged replicas and removes the objects of deleted recordings.
-func (m *Manager) reconcileBucket(ctx context.Context, stored bucketContents) error {
-	registered := map[string]int64{}
-	register := func(replica Replica) { registered[replica.Session] = replica.Bytes }
-	err := m.eachReplica(ctx, register, `WHERE node = ? ORDER BY session`, ArchiveNodeID)
-	if err != nil {
-		return err
-	}
-	for session, bytes := range registered {
-		if stored.has(session, bytes) {
-			continue
-		}
-		if err := m.markDamaged(ctx, session); err != nil {
-			return err
-		}
-	}
-	m.archive.unregistered = nil
-	for session, usage := range stored {
-		status, err := m.Lifecycle.Status(ctx, session)
-		if err != nil {
-			return err
-		}
-		_, isRegistered := registered[session]
-		switch {
-		case status.State == catalog.RecordingDiscarded && isRegistered:
-			err = errors.Join(m.deleteFromBucket(ctx, session), m.announceDeletion(session))
-		case status.State == catalog.RecordingDiscarded:
-			err = m.deleteFromBucket(ctx, session)
-		case !isRegistered && usage.hasManifest:
-			m.archive.unregistered = append(m.archive.unregistered, session)
-		}
-		if err != nil {
-			return err
-		}
-	}
-	return nil
-}
-
-// markDamaged causes a damaged replica in the bucket to be uploaded again. If no node has a
-// complete replica, it keeps the remaining objects and logs an error.
-func (m *Manager) markDamaged(ctx context.Context, session string) error {
-	all, err := m.replicasOf(ctx, session)
-	if err != nil {
-		return err
-	}
-	if !slices.ContainsFunc(all, func(replica Replica) bool { return replica.Node != ArchiveNodeID && replica.Complete }) {
-		m.archive.log.Error("S3 replica is missing or corrupt and no node has a complete replica", "session", session)
-		return nil
-	}
-	m.archive.log.Warn("S3 replica is missing or corrupt; uploading it again", "session", session)
-	if err := m.archive.remove(ctx, recordingPrefix(session)+manifestName); err != nil {
-		return err
-	}
-	if _, err := m.proposer.Propose(ctx, dropReplica{Session: session, Node: ArchiveNodeID}); err != nil {
-		return fmt.Errorf("unregister S3 replica: %w", err)
-	}
-	return nil
-}
-
-// queueMissingThumbnails queues the replays' thumbnails that the bucket lacks. The map holds the
-// newest thumbnail version in the bucket, by video.
-func (m *Manager) queueMissingThumbnails(ctx context.Context, thumbnails map[string]int64) error {
-	for after := ""; ; {
-		batch, err := m.catalog.Recordings(ctx, after, batchSize)
-		if err != nil {
-			return fmt.Errorf("list recordings: %w", err)
-		}
-		if len(batch) == 0 {
-			return nil
-		}
-		after = batch[len(batch)-1].Session
-		for i := range batch {
-			s, err := m.catalog.Session(ctx, batch[i].Session)
-			if err != nil {
-				continue
-			}
-			if s.Replay == "" {
-				continue
-			}
-			v, err := m.catalog.Video(ctx, s.Replay)
-			if err != nil {
-				continue
-			}
-			if v.Poster < 1 || thumbnails[v.UUID] >= v.Poster {
-				continue
-			}
-			for _, size := range thumbnailSizes {
-				// Poster fetches the thumbnail from another node if necessary.
-				if _, err := m.Poster(v.UUID, v.Poster, size); err == nil {
-					m.archive.pendingThumbnails[thumbnail{v.UUID, v.Poster, ""}] = true // in all sizes
-				}
-			}
-		}
-	}
-}
-
-// parseThumbnail parses a thumbnail's object name.
-func parseThumbnail(name string) (thumb thumbnail, ok bool) {
-	dir, file := path.Split(name)
-	video := path.Base(dir)
-	number, rest, ok := strings.Cut(file, "-")
-	version, err := strconv.ParseInt(number, 10, 64)
-	thumb = thumbnail{video, version, blob.PosterSize(strings.TrimSuffix(rest, ".jpg"))}
-	return thumb, ok && err == nil && version > 0 && thumb.name() == name
 }
 
 func encodeManifest(v any) ([]byte, error) {

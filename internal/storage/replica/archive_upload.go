@@ -36,29 +36,8 @@ func (m *Manager) uploadRecording(ctx context.Context, session string) error {
 	if err != nil {
 		return err
 	}
-	next := &manifest{Version: 1, Session: session, Block: blockSize}
-	changed := len(remote.Runs) != len(local)
-	for i := range local {
-		outline := outlineOf(local[i : i+1])[0]
-		entry := remote.find(outline)
-		if entry == nil {
-			changed = true
-			if entry, err = m.putRun(ctx, session, outline, &local[i]); err != nil {
-				return err
-			}
-		}
-		next.Runs = append(next.Runs, *entry)
-	}
-	if changed {
-		if rec, err := m.store.Open(session); err == nil {
-			next.Hashes = rec.FillHashCache(ctx)
-			if err := m.putSampleCaches(ctx, session, rec); err != nil {
-				return err
-			}
-		}
-		if err := m.commitManifest(ctx, remote, next); err != nil {
-			return err
-		}
+	if err := m.putChanges(ctx, session, local, remote); err != nil {
+		return err
 	}
 	current, err := m.listings(session)
 	if err != nil {
@@ -77,6 +56,34 @@ func (m *Manager) uploadRecording(ctx context.Context, session string) error {
 	}
 	m.archive.metrics.put.Inc()
 	return nil
+}
+
+// putChanges uploads the local runs that the bucket's manifest lacks. If the runs differ, it then
+// replaces that manifest. A run is a file of consecutive segments, and the manifest lists the runs.
+func (m *Manager) putChanges(ctx context.Context, session string, local []recording.Listing, remote *manifest) (err error) {
+	next := &manifest{Version: 1, Session: session, Block: blockSize}
+	changed := len(remote.Runs) != len(local)
+	for i := range local {
+		outline := outlineOf(local[i : i+1])[0]
+		entry := remote.find(outline)
+		if entry == nil {
+			changed = true
+			if entry, err = m.putRun(ctx, session, outline, &local[i]); err != nil {
+				return err
+			}
+		}
+		next.Runs = append(next.Runs, *entry)
+	}
+	if !changed {
+		return nil
+	}
+	if rec, err := m.store.Open(session); err == nil {
+		next.Hashes = rec.FillHashCache(ctx)
+		if err := m.putSampleCaches(ctx, session, rec); err != nil {
+			return err
+		}
+	}
+	return m.commitManifest(ctx, remote, next)
 }
 
 // loadManifest returns the recording's manifest from the bucket. If the bucket has segments that
@@ -153,15 +160,8 @@ func (m *Manager) putRun(ctx context.Context, session string, outline runOutline
 	throttle := func(ctx context.Context, n int) error {
 		if now := m.now(); now.Sub(lastCheck) >= deletionInterval {
 			lastCheck = now
-			if err := m.applyBucketDeletions(ctx); err != nil {
+			if err := m.checkDeletions(ctx, session); err != nil {
 				return err
-			}
-			deleted, err := m.isDeleted(ctx, session)
-			if err != nil {
-				return errors.Join(ErrGone, err)
-			}
-			if deleted {
-				return ErrGone
 			}
 		}
 		return m.paceUpload(ctx, n)
@@ -174,6 +174,22 @@ func (m *Manager) putRun(ctx context.Context, session string, outline runOutline
 		return nil, err
 	}
 	return &entry, m.archive.put(ctx, indexObject(session, outline.Run), index)
+}
+
+// checkDeletions applies new deletions to the bucket. It returns ErrGone if the recording that is being
+// uploaded was deleted, or if that cannot be determined.
+func (m *Manager) checkDeletions(ctx context.Context, session string) error {
+	if err := m.applyBucketDeletions(ctx); err != nil {
+		return err
+	}
+	deleted, err := m.isDeleted(ctx, session)
+	if err != nil {
+		return errors.Join(ErrGone, err)
+	}
+	if deleted {
+		return ErrGone
+	}
+	return nil
 }
 
 // paceUpload waits until n more bytes may be sent to the bucket.

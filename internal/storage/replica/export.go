@@ -181,21 +181,33 @@ func (e *Export) Fetch(ctx context.Context, add func(name string, write func(io.
 	defer src.close()
 	for i := range runs {
 		run, name := &runs[i], e.Session+"/"+runs[i].Run.Name
-		err := add(name+".mp4", func(w io.Writer) (err error) {
-			consume := func(b []byte) error { _, err := w.Write(b); return err }
-			for at := int64(0); at < run.Bytes() && err == nil; at += maxRead {
-				err = src.media(e.Session, run.Run.Name, at, min(run.Bytes()-at, maxRead), consume)
-			}
+		writeMedia := func(w io.Writer) error { return copyRunMedia(w, src, e.Session, run) }
+		if err := add(name+".mp4", writeMedia); err != nil {
 			return err
-		})
+		}
+		index, err := run.Append(nil) // encodes the index file
 		if err != nil {
 			return err
 		}
-		index, err := run.Append(nil)
-		if err != nil {
+		writeIndex := func(w io.Writer) error {
+			_, err := w.Write(index)
 			return err
 		}
-		if err := add(name+".idx", func(w io.Writer) error { _, err := w.Write(index); return err }); err != nil {
+		if err := add(name+".idx", writeIndex); err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+// copyRunMedia writes a run's media file to w, in requests of at most maxRead bytes.
+func copyRunMedia(w io.Writer, src source, session string, run *recording.Listing) error {
+	write := func(b []byte) error {
+		_, err := w.Write(b)
+		return err
+	}
+	for at := int64(0); at < run.Bytes(); at += maxRead {
+		if err := src.media(session, run.Run.Name, at, min(run.Bytes()-at, maxRead), write); err != nil {
 			return err
 		}
 	}

@@ -46,22 +46,7 @@ func (m *Manager) syncReplica(ctx context.Context, input *planInput, planned *st
 	if err != nil {
 		return fmt.Errorf("read recording %s: %w", input.session, err)
 	}
-	holders := slices.Clone(planned.sourceNodes)
-	for i := range input.nodes {
-		n := &input.nodes[i]
-		isReachableMediaPeer := n.alive && n.Media && n.ID != m.self
-		if planned.action == actionSync && isReachableMediaPeer && !slices.Contains(holders, n.ID) {
-			holders = append(holders, n.ID)
-		}
-	}
-	// The registered holders, which come first in holders, must all answer. The exception is the
-	// bucket, which is the last of them: it need not answer if the best node has a complete replica.
-	requiredCount := len(planned.sourceNodes)
-	hasNodeAndBucket := requiredCount > 1 && planned.sourceNodes[requiredCount-1] == ArchiveNodeID
-	isCompleteOnBestNode := func(replica Replica) bool { return replica.Complete && replica.Node == planned.sourceNodes[0] }
-	if hasNodeAndBucket && slices.ContainsFunc(input.replicas, isCompleteOnBestNode) {
-		requiredCount--
-	}
+	holders, requiredCount := m.holdersToQuery(input, planned)
 	// holderErrs collects the failed queries and fetches. They do not stop the work, because the
 	// other holders may still supply segments.
 	remotes, holderErrs := m.queryHolders(ctx, input.session, local, holders, requiredCount)
@@ -111,6 +96,28 @@ func (m *Manager) syncReplica(ctx context.Context, input *planInput, planned *st
 		m.fetchReplayThumbnail(ctx, input.session)
 	}
 	return m.registerReplica(ctx, input, local, remotes, fetchedAny, holderErrs)
+}
+
+// holdersToQuery returns the holders that syncReplica queries. The first requiredCount of them must
+// answer.
+func (m *Manager) holdersToQuery(input *planInput, planned *step) (holders []string, requiredCount int) {
+	holders = slices.Clone(planned.sourceNodes)
+	for i := range input.nodes {
+		n := &input.nodes[i]
+		isReachableMediaPeer := n.alive && n.Media && n.ID != m.self
+		if planned.action == actionSync && isReachableMediaPeer && !slices.Contains(holders, n.ID) {
+			holders = append(holders, n.ID)
+		}
+	}
+	// The registered holders, which come first in holders, must all answer. The exception is the
+	// bucket, which is the last of them: it need not answer if the best node has a complete replica.
+	requiredCount = len(planned.sourceNodes)
+	hasNodeAndBucket := requiredCount > 1 && planned.sourceNodes[requiredCount-1] == ArchiveNodeID
+	isCompleteOnBestNode := func(replica Replica) bool { return replica.Complete && replica.Node == planned.sourceNodes[0] }
+	if hasNodeAndBucket && slices.ContainsFunc(input.replicas, isCompleteOnBestNode) {
+		requiredCount--
+	}
+	return holders, requiredCount
 }
 
 // repairOnce repairs a recording that a previous process may have left half written. It does so
@@ -305,28 +312,39 @@ func (m *Manager) registerReplica(
 	if !complete && !input.node(m.self).Draining {
 		return fmt.Errorf("recording %s is still incomplete", input.session)
 	}
-	// Remember which versions of the other replicas were compared, so that the next pass skips them.
-	for i := range input.replicas {
-		if replica := &input.replicas[i]; replica.Node != m.self {
-			if n := input.node(replica.Node); n != nil && n.alive {
-				m.compared[replicaKey{input.session, replica.Node}] = replica.At
-			}
+	m.rememberCompared(input)
+	return m.correctDuration(ctx, input.session, summary)
+}
+
+// rememberCompared notes which versions of the other replicas were compared, so that the next pass
+// skips them.
+func (m *Manager) rememberCompared(input *planInput) {
+	for _, replica := range input.replicas {
+		if replica.Node == m.self {
+			continue
+		}
+		if n := input.node(replica.Node); n != nil && n.alive {
+			m.compared[replicaKey{input.session, replica.Node}] = replica.At
 		}
 	}
-	cataloged, err := m.catalog.Recording(ctx, input.session)
+}
+
+// correctDuration corrects the catalog if the local replica is longer than the duration stored there.
+func (m *Manager) correctDuration(ctx context.Context, session string, summary recording.Summary) error {
+	cataloged, err := m.catalog.Recording(ctx, session)
 	if err != nil {
 		return err
 	}
 	if cataloged.Duration >= summary.Duration {
 		return nil
 	}
-	corrected, err := m.Lifecycle.CorrectRecording(ctx, input.session, summary)
+	corrected, err := m.Lifecycle.CorrectRecording(ctx, session, summary)
 	if err != nil {
-		return fmt.Errorf("update duration of recording %s: %w", input.session, err)
+		return fmt.Errorf("update duration of recording %s: %w", session, err)
 	}
 	if corrected {
 		m.metrics.corrected.Inc()
-		m.log.Info("recording extended with segments from other nodes", "session", input.session,
+		m.log.Info("recording extended with segments from other nodes", "session", session,
 			"before_s", int(cataloged.Duration.Seconds()), "now_s", int(summary.Duration.Seconds()))
 	}
 	return nil

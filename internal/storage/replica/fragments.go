@@ -36,15 +36,8 @@ func (m *Manager) Fragments(ctx context.Context, session string, id media.Rendit
 			if all[i].Run.Rendition != id {
 				continue
 			}
-			read := func(offset, size int64) (b []byte, err error) {
-				for int64(len(b)) < size && err == nil {
-					at := int64(len(b))
-					err = src.media(session, all[i].Run.Name, offset+at, min(size-at, maxRead), func(p []byte) error {
-						b = append(b, p...)
-						return nil
-					})
-				}
-				return b, err
+			read := func(offset, size int64) ([]byte, error) {
+				return readRunRange(src, session, all[i].Run.Name, offset, size)
 			}
 			for f, err := range all[i].Fragments(section, read) {
 				if !yield(f, err) {
@@ -56,6 +49,19 @@ func (m *Manager) Fragments(ctx context.Context, session string, id media.Rendit
 			}
 		}
 	}
+}
+
+// readRunRange reads size bytes of a run's media file, in requests of at most maxRead bytes.
+func readRunRange(src source, session, run string, offset, size int64) (data []byte, err error) {
+	collect := func(p []byte) error {
+		data = append(data, p...)
+		return nil
+	}
+	for int64(len(data)) < size && err == nil {
+		received := int64(len(data))
+		err = src.media(session, run, offset+received, min(size-received, maxRead), collect)
+	}
+	return data, err
 }
 
 // openSource opens the local replica, or another node's replica if that replica is more complete.

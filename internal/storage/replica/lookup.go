@@ -82,22 +82,14 @@ func (m *Manager) Better(session string) bool {
 // a running broadcast, these are the nodes that are recording it.
 func (m *Manager) Holders(sessions []string) []string {
 	type holder struct {
-		complete, count int
+		complete, count int // of the sessions, how many it has completely, and how many at all
 	}
 	if len(sessions) == 0 {
 		return nil
 	}
 	found := map[string]holder{}
 	for _, session := range sessions {
-		replicas := m.cachedReplicas(session)
-		// A running broadcast has no registered replicas. Treat the replica on the best recording
-		// node as complete, so that it sorts first.
-		if len(replicas) == 0 && m.recordingNodes != nil {
-			for i, node := range m.recordingNodes(session) {
-				replicas = append(replicas, Replica{Session: session, Node: node, Complete: i == 0})
-			}
-		}
-		for _, replica := range replicas {
+		for _, replica := range m.servableReplicas(session) {
 			h := found[replica.Node]
 			h.count++
 			if replica.Complete {
@@ -118,6 +110,19 @@ func (m *Manager) Holders(sessions []string) []string {
 	ids = rendezvous.Rank(sessions[0], ids)
 	slices.SortStableFunc(ids, func(a, b string) int { return found[b].complete - found[a].complete })
 	return ids
+}
+
+// servableReplicas returns a session's registered replicas. A running broadcast has none, so it gets
+// one for each node that records it. That of the best node counts as complete, so that it sorts first.
+func (m *Manager) servableReplicas(session string) []Replica {
+	replicas := m.cachedReplicas(session)
+	if len(replicas) > 0 || m.recordingNodes == nil {
+		return replicas
+	}
+	for i, node := range m.recordingNodes(session) {
+		replicas = append(replicas, Replica{Session: session, Node: node, Complete: i == 0})
+	}
+	return replicas
 }
 
 // Pass proxies a request to a node that has the sessions' recordings. It returns false if no node

@@ -177,11 +177,15 @@ func (c *comparison) onlyCopy(ctx context.Context, r *catalog.Recording, replica
 		files, isReported := c.files(other, r.Session, replicas)
 		only.Copied = max(only.Copied, min(files.Bytes+files.Staged, r.Bytes))
 		registered := replicaOn(replicas, other)
+		hasLostFiles := files.Damaged || files.Bytes < registered.Bytes
+		if files.Bytes == 0 || files.Growing || hasLostFiles {
+			continue
+		}
+		// The bucket sends no inventory, so its registration has to be trusted.
+		isSizeKnown := isReported || other == ArchiveNodeID && registered.Complete
 		switch {
-		case files.Bytes == 0 || files.Growing || files.Damaged || files.Bytes < registered.Bytes:
-			// It has no copy yet, or has lost some of its files.
-		case files.Bytes == own.Bytes && (isReported || other == ArchiveNodeID && registered.Complete):
-			return only, false // it is known to have files of the same size
+		case isSizeKnown && files.Bytes == own.Bytes:
+			return only, false // it has files of the same size
 		case registered.Complete && c.contains(ctx, other, r, only.Seen, own.Bytes):
 			return only, false // its indexes show that it has all the media
 		}

@@ -71,17 +71,10 @@ func (in *planInput) plan() step {
 		return s
 	}
 	localReplica := in.replicaOn(in.self)
-	completeCount := 0
 	for i := range in.replicas {
 		s.bytes = max(s.bytes, in.replicas[i].Bytes)
-		if n := in.node(in.replicas[i].Node); n != nil && n.countsTowardTarget() && in.replicas[i].Complete {
-			completeCount++
-		}
 	}
-	if in.archived() {
-		completeCount++
-	}
-	s.missingReplicas = max(0, in.targetCount-completeCount)
+	s.missingReplicas = max(0, in.targetCount-in.completeCount())
 	s.sourceNodes = in.sources()
 	if in.archived() && (localReplica == nil || !localReplica.Complete) {
 		s.sourceNodes = append(s.sourceNodes, ArchiveNodeID)
@@ -89,8 +82,7 @@ func (in *planInput) plan() step {
 	switch {
 	case localReplica != nil && !in.hasFiles:
 		s.action = actionUnregister
-	case in.hasFiles && (localReplica == nil || !selfNode.Draining && (!localReplica.Complete || in.hasNewerReplica(localReplica))):
-		// The files are not registered yet, or they may lack segments that another replica has.
+	case in.hasFiles && in.needsSync(localReplica):
 		s.action = actionSync
 	case in.hasFiles:
 		in.planRemoval(&s)
@@ -101,18 +93,51 @@ func (in *planInput) plan() step {
 	// chance to fetch.
 	case s.missingReplicas > 0 && len(s.sourceNodes) > 0 && !selfNode.Draining:
 		s.action = actionFetch
-		couldFetch := func(n *nodeStatus) bool {
-			replica := in.replicaOn(n.ID)
-			return n.alive && n.countsTowardTarget() && (replica == nil || !replica.Complete)
-		}
-		for _, n := range in.ranked(couldFetch) {
-			if n == in.self {
-				break
-			}
-			s.preferredNodes = append(s.preferredNodes, n)
-		}
+		s.preferredNodes = in.preferredFetchers()
 	}
 	return s
+}
+
+// completeCount returns the number of complete replicas that count toward the target, including the
+// bucket's.
+func (in *planInput) completeCount() int {
+	count := 0
+	for _, replica := range in.replicas {
+		if n := in.node(replica.Node); n != nil && n.countsTowardTarget() && replica.Complete {
+			count++
+		}
+	}
+	if in.archived() {
+		count++
+	}
+	return count
+}
+
+// needsSync reports whether this node's files are not registered yet (localReplica is nil), or may
+// lack segments that another replica has.
+func (in *planInput) needsSync(localReplica *Replica) bool {
+	if localReplica == nil {
+		return true
+	}
+	if in.node(in.self).Draining {
+		return false // a node that is leaving the cluster fetches nothing
+	}
+	return !localReplica.Complete || in.hasNewerReplica(localReplica)
+}
+
+// preferredFetchers returns the nodes that could fetch the recording and rank before this node.
+func (in *planInput) preferredFetchers() (nodes []string) {
+	couldFetch := func(n *nodeStatus) bool {
+		replica := in.replicaOn(n.ID)
+		return n.alive && n.countsTowardTarget() && (replica == nil || !replica.Complete)
+	}
+	for _, n := range in.ranked(couldFetch) {
+		if n == in.self {
+			break
+		}
+		nodes = append(nodes, n)
+	}
+	return nodes
 }
 
 // mustHold reports whether this node needs a replica no matter how many other replicas exist. That

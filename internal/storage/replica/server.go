@@ -106,13 +106,18 @@ func (m *Manager) openRunFile(r *request) (*os.File, error) {
 		return nil, err
 	}
 	info, err := f.Stat()
-	if err == nil && (r.Offset < 0 || r.Size < 0 || r.Size > maxRead || r.Offset > info.Size()-r.Size) {
+	if err == nil && !r.hasValidRange(info.Size()) {
 		err = errBadResponse
 	}
 	if err != nil {
 		return nil, errors.Join(err, f.Close())
 	}
 	return f, nil
+}
+
+// hasValidRange reports whether the requested bytes lie within a file, and number at most maxRead.
+func (r *request) hasValidRange(fileSize int64) bool {
+	return r.Offset >= 0 && r.Size >= 0 && r.Size <= maxRead && r.Offset <= fileSize-r.Size
 }
 
 // buildResponse builds the response to any request other than requestBytes.
@@ -128,12 +133,16 @@ func (m *Manager) buildResponse(r *request) ([]byte, error) {
 			return nil, err
 		}
 		return os.ReadFile(path)
-	}
-	// The other node asks this one to store a thumbnail. Poster fetches it if it is missing.
-	if r.Type == requestFetchThumbnail {
+	case requestFetchThumbnail:
+		// The other node asks this one to store a thumbnail. Poster fetches it if it is missing.
 		_, err := m.Poster(r.Video, r.Version, blob.PosterSize(r.PosterSize))
 		return nil, err
 	}
+	return m.describeRecording(r)
+}
+
+// describeRecording builds the response to a request for the sizes, summary or indexes of a recording.
+func (m *Manager) describeRecording(r *request) ([]byte, error) {
 	rec, err := m.openSection(r.Session, r.Section)
 	if err != nil {
 		return nil, err

@@ -118,16 +118,14 @@ func (s *bucketSource) media(session, run string, offset, size int64, consume fu
 	}
 	for size > 0 {
 		i := offset / blockSize
-		if l := &s.last; l.data == nil || l.run != run || l.i != i {
-			if l.data, err = s.archive.downloadBlock(s.ctx, session, r, i); err != nil {
-				l.data = nil
-				return err
-			}
-			l.run, l.i = run, i
+		block, err := s.block(session, r, i)
+		if err != nil {
+			return err
 		}
-		b := s.last.data[offset-i*blockSize:]
+		b := block[offset-i*blockSize:]
 		b = b[:min(int64(len(b)), size)]
-		offset, size = offset+int64(len(b)), size-int64(len(b))
+		offset += int64(len(b))
+		size -= int64(len(b))
 		for len(b) > 0 {
 			n := min(len(b), maxBlock)
 			if err := consume(b[:n]); err != nil {
@@ -137,6 +135,21 @@ func (s *bucketSource) media(session, run string, offset, size int64, consume fu
 		}
 	}
 	return nil
+}
+
+// block returns block i of a run. It downloads the block unless it was also the last one.
+func (s *bucketSource) block(session string, r *manifestRun, i int64) ([]byte, error) {
+	last := &s.last
+	if last.data != nil && last.run == r.Run && last.i == i {
+		return last.data, nil
+	}
+	data, err := s.archive.downloadBlock(s.ctx, session, r, i)
+	if err != nil {
+		last.data = nil
+		return nil, err
+	}
+	last.run, last.i, last.data = r.Run, i, data
+	return data, nil
 }
 
 // downloadBlock downloads and verifies block i of a run.

@@ -28,6 +28,8 @@ type shortfall struct {
 	grace        time.Duration // how long it is no cause for alarm
 }
 
+func (s shortfall) isUnplayable() bool { return s.copies == 0 }
+
 // stall is a transfer that has failed, and has received nothing since.
 type stall struct {
 	since time.Time
@@ -132,13 +134,16 @@ func (m *Manager) findShortfalls(
 	err := m.eachRecording(ctx, func(r *catalog.Recording, replicas []Replica) {
 		_, isLocal := slices.BinarySearch(local, r.Session)
 		s, ok := m.shortfallOf(r.Session, nodes, replicas, isLocal || m.store.IsGrowing(r.Session))
-		if !ok || s.copies == 0 && m.hasFiles(r.Session) { // the files may be newer than the list
+		if !ok {
 			return
+		}
+		if s.isUnplayable() && m.hasFiles(r.Session) {
+			return // the files are newer than the list
 		}
 		s.since = m.now()
 		// A shortfall keeps its start time, unless the recording has become playable or unplayable
 		// since.
-		if earlier, ok := previous[r.Session]; ok && (earlier.copies == 0) == (s.copies == 0) {
+		if earlier, ok := previous[r.Session]; ok && earlier.isUnplayable() == s.isUnplayable() {
 			s.since, s.grace = earlier.since, min(s.grace, earlier.grace)
 		}
 		found[r.Session] = s
@@ -155,16 +160,16 @@ func (m *Manager) shortfallOf(session string, nodes []nodeStatus, replicas []Rep
 	for _, r := range replicas {
 		largest = max(largest, r.Bytes)
 	}
-	isReachable, hasSource := isLocal, false
+	isReachable := isLocal // some of the recording can be played now
+	hasSource := false     // a reachable holder has a whole replica from which to copy
 	// count adds one holder to the totals. isOwed is true if the holder could receive a replica
 	// now.
 	count := func(holder string, isAlive, isOwed bool) {
 		r := replicaOn(replicas, holder)
 		if holder == m.self && !isLocal {
-			r = Replica{}
+			r = Replica{} // the files are gone, even if the replica is still registered
 		}
-		// Replicas differ in size by the headers of their runs, so allow sizeTolerance plus 1 %.
-		isWhole := r.Complete && r.Bytes+sizeTolerance+largest/100 >= largest
+		isWhole := isFullSize(r, largest)
 		isReachable = isReachable || isAlive && r.Bytes > 0
 		hasSource = hasSource || isAlive && isWhole
 		if isWhole {
@@ -194,4 +199,10 @@ func (m *Manager) shortfallOf(session string, nodes []nodeStatus, replicas []Rep
 	}
 	s.want, s.grace = min(s.want, m.cfg.Copies), maxCopyTime
 	return s, hasSource && s.copies < s.want
+}
+
+// isFullSize reports whether a replica is complete and about as large as the largest one. Replicas
+// differ in size by the headers of their runs, so it allows sizeTolerance plus 1 %.
+func isFullSize(r Replica, largest int64) bool {
+	return r.Complete && r.Bytes+sizeTolerance+largest/100 >= largest
 }

@@ -49,9 +49,8 @@ func (m *Manager) Truncated(session string) bool {
 	hasLargerReplica := slices.ContainsFunc(replicas, func(replica Replica) bool {
 		return replica.Node != m.self && replica.Bytes > localSummary.Bytes
 	})
-	// A short replica is truncated if a larger one is registered, or if it has some media but is
-	// not registered as complete.
-	if isShort && (hasLargerReplica || !isRegisteredComplete && localSummary.Duration > 0) {
+	hasUnconfirmedMedia := localSummary.Duration > 0 && !isRegisteredComplete
+	if isShort && (hasLargerReplica || hasUnconfirmedMedia) {
 		return true
 	}
 	// The replicated state is not enough to decide. After a failover, the duration in the state
