@@ -25,30 +25,36 @@ func (u *Uploads) countHidden(ctx context.Context, file *os.File, fileSize int64
 	args := append([]string{"-v", "error", "-show_entries", "packet=stream_index,size,flags", "-of", "csv"}, inputArgs("mov")...)
 	err := u.runScheduled(ctx, file, "ffprobe", args, maxTimeLimit, func(_ context.Context, out io.Reader) error {
 		// Stop reading once the packets exceed the size limit for the converted output.
-		budget := growthAllowance + maxGrowthFactor*fileSize
-		lines := bufio.NewScanner(out)
-		for lines.Scan() {
-			fields := strings.Split(lines.Text(), ",")
-			if len(fields) < 4 || fields[0] != "packet" {
-				continue
-			}
-			index, err1 := strconv.Atoi(fields[1])
-			size, err2 := strconv.ParseInt(fields[2], 10, 64)
-			if err := errors.Join(err1, err2); err != nil {
-				return err
-			}
-			if budget -= size; budget < 0 {
-				return errScanLimit
-			}
-			// The flag D marks a packet that the decoder must discard.
-			if strings.Contains(fields[3], "D") {
-				hidden[index]++
-			}
-		}
-		return lines.Err()
+		return countDiscarded(out, growthAllowance+maxGrowthFactor*fileSize, hidden)
 	})
 	if errors.Is(err, errScanLimit) {
 		err = nil // the conversion stops at the same limit, and reports the reason to the owner
 	}
 	return hidden, err
+}
+
+// countDiscarded reads ffprobe's lines of the form "packet,STREAM,SIZE,FLAGS", and counts the discarded
+// packets in hidden. It returns errScanLimit once the packets' sizes add up to more than budget.
+func countDiscarded(out io.Reader, budget int64, hidden map[int]int) error {
+	lines := bufio.NewScanner(out)
+	for lines.Scan() {
+		fields := strings.Split(lines.Text(), ",")
+		if len(fields) < 4 || fields[0] != "packet" {
+			continue
+		}
+		index, err1 := strconv.Atoi(fields[1])
+		size, err2 := strconv.ParseInt(fields[2], 10, 64)
+		if err := errors.Join(err1, err2); err != nil {
+			return err
+		}
+		budget -= size
+		if budget < 0 {
+			return errScanLimit
+		}
+		// The flag D marks a packet that the decoder must discard.
+		if strings.Contains(fields[3], "D") {
+			hidden[index]++
+		}
+	}
+	return lines.Err()
 }

@@ -125,8 +125,19 @@ func (u *Uploads) queuedFiles() []*file {
 			strings.Compare(a.path, b.path),
 		)
 	})
-	// Keep failed files, newest first, only while the disk has as much free space again as they
-	// take up, and for at most failedRetention.
+	expired = append(expired, u.expiredFailures(failed, free, hasSpace)...)
+	u.mu.Unlock()
+	for _, f := range expired {
+		u.Log.Info("abandoned upload removed", "bytes", f.received)
+		u.discard(f)
+	}
+	return complete
+}
+
+// expiredFailures returns the failed files to delete. Failed files are kept, newest first, only while the
+// disk has as much free space again as they take up, and for at most failedRetention. The caller must
+// hold u.mu.
+func (u *Uploads) expiredFailures(failed []*file, free int64, hasSpace bool) (expired []*file) {
 	slices.SortFunc(failed, func(a, b *file) int { return b.Failed.Compare(a.Failed) })
 	for _, f := range failed {
 		free -= f.received
@@ -134,10 +145,5 @@ func (u *Uploads) queuedFiles() []*file {
 			expired = append(expired, f)
 		}
 	}
-	u.mu.Unlock()
-	for _, f := range expired {
-		u.Log.Info("abandoned upload removed", "bytes", f.received)
-		u.discard(f)
-	}
-	return complete
+	return expired
 }

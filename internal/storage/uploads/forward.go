@@ -24,7 +24,8 @@ func (u *Uploads) ForwardToOwner(api http.Handler, proxy *forward.Proxy, isMembe
 		if video != "" {
 			node, ok = u.nodeOf(r.Context(), video)
 		}
-		if !ok || node == u.Self || forward.IsForwarded(r) || !isMember(r.Context(), node) {
+		shouldForward := ok && node != u.Self && !forward.IsForwarded(r) && isMember(r.Context(), node)
+		if !shouldForward {
 			api.ServeHTTP(w, r)
 			return
 		}

@@ -34,12 +34,10 @@ func readID3(r io.ReaderAt) map[string]string {
 		if h[0] == 0 {
 			break // padding follows the last frame
 		}
-		id, size := string(h[:4]), int64(binary.BigEndian.Uint32(h[4:]))
-		if version == 4 {
-			if size&0x80808080 != 0 {
-				break // not a synchsafe integer: some programs write the plain sizes of version 3
-			}
-			size = synchsafe(h[4:8])
+		id := string(h[:4])
+		size, ok := id3FrameSize(h[4:8], version)
+		if !ok {
+			break
 		}
 		isWanted := id == "TPE1" || id == "TIT2" || id == "TALB"
 		isPlainText := h[9] == 0 && size > 1 && size <= maxText
@@ -48,14 +46,30 @@ func readID3(r io.ReaderAt) map[string]string {
 			if _, err := body.ReadAt(data, offset+headerSize); err != nil {
 				break
 			}
-			frames[id] = charset.ID3Text(data[0], data[1:])
-			if version == 3 { // which has one value per frame
-				frames[id], _, _ = strings.Cut(frames[id], "\x00")
-			}
+			frames[id] = id3FrameText(data, version)
 		}
 		offset += headerSize + size
 	}
 	return frames
+}
+
+// id3FrameSize decodes the size field of a frame. It is a plain integer in version 3, and a synchsafe one
+// in version 4. ok is false if it is not, because some programs write plain sizes in version 4 too.
+func id3FrameSize(field []byte, version byte) (size int64, ok bool) {
+	plain := binary.BigEndian.Uint32(field)
+	if version != 4 {
+		return int64(plain), true
+	}
+	return synchsafe(field), plain&0x80808080 == 0
+}
+
+// id3FrameText decodes the body of a text frame, whose first byte names the encoding.
+func id3FrameText(data []byte, version byte) string {
+	text := charset.ID3Text(data[0], data[1:])
+	if version == 3 { // which has one value per frame
+		text, _, _ = strings.Cut(text, "\x00")
+	}
+	return text
 }
 
 // synchsafe decodes an ID3v2 integer, which has seven bits per byte.

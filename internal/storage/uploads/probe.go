@@ -247,16 +247,8 @@ func (s *probedStream) canCopyAudio(format string) bool {
 // is copied instead of transcoded.
 func (r *probeResult) ffmpegArgs(format string) (args []string, copiesAnyStream bool, err error) {
 	video, audio := r.defaultStream("video"), r.defaultStream("audio")
-	switch {
-	case video == nil && audio == nil:
-		return nil, false, badFileError("The file contains no video or audio.")
-	case r.duration() > maxLength:
-		return nil, false, badFileError("The file is longer than 24 hours. Split it into shorter files.")
-	case video != nil && video.Width*video.Height > maxPixels:
-		return nil, false, badFileError("The resolution is higher than 8K. Reduce it and upload the file again.")
-	case video != nil && video.dolbyVisionOnly():
-		return nil, false, badFileError("Dolby Vision profile 5 is not supported. " +
-			"Export the video as SDR, HDR10 or HLG and upload it again.")
+	if err := r.checkSupported(video, audio); err != nil {
+		return nil, false, err
 	}
 	args = append([]string{"-hide_banner", "-nostdin", "-v", "error", "-threads", ffmpegThreads}, inputArgs(format)...)
 	audioInput := "0:"
@@ -274,31 +266,60 @@ func (r *probeResult) ffmpegArgs(format string) (args []string, copiesAnyStream 
 	args = append(args, "-t", strconv.FormatFloat(length.Seconds(), 'f', 3, 64), "-sn", "-dn", "-map_metadata", "-1", "-map_chapters", "-1")
 	if video != nil {
 		args = append(args, "-map", "0:"+strconv.Itoa(video.Index))
-		if copiesAnyStream = r.copiesVideo(video); copiesAnyStream {
-			args = append(args, "-c:v", "copy")
-		} else {
-			args = append(args, strings.Fields(x264Args)...)
-			args = append(args, "-threads", ffmpegThreads)
-			args = append(args, "-vf", video.deinterlaceFilter()+scaleFilter+video.toneMap()+fpsFilter+video.frameRate()+padding)
-		}
+		codecArgs, isCopied := r.videoCodecArgs(video, padding)
+		args = append(args, codecArgs...)
+		copiesAnyStream = isCopied
 	}
 	if audio != nil {
 		args = append(args, "-map", audioInput+strconv.Itoa(audio.Index))
-		canCopy, encoder := audio.canCopyAudio(format), "-c:a aac -b:a 160k -ac 2 -ar 48000"
-		if r.asMP3 && video == nil {
-			canCopy = audio.Codec == "mp3" && audio.Channels == 2 && audio.SampleRate == "44100"
-			encoder = "-c:a libmp3lame -b:a 160k -ac 2 -ar 44100"
-		}
-		if canCopy && !r.transcodeAll && r.hidden[audio.Index] <= maxHiddenAudio {
-			args, copiesAnyStream = append(args, "-c:a", "copy"), true
-		} else {
-			args = append(args, strings.Fields(encoder)...)
-			if video == nil {
-				args = append(args, "-af", closeGapsFilter)
-			}
-		}
+		codecArgs, isCopied := r.audioCodecArgs(audio, format, video == nil)
+		args = append(args, codecArgs...)
+		copiesAnyStream = copiesAnyStream || isCopied
 	}
 	return append(args, "-flvflags", "no_duration_filesize", "-f", "flv", "pipe:1"), copiesAnyStream, nil
+}
+
+// checkSupported returns a badFileError if a file with these default streams cannot be converted.
+// Either stream may be nil.
+func (r *probeResult) checkSupported(video, audio *probedStream) error {
+	switch {
+	case video == nil && audio == nil:
+		return badFileError("The file contains no video or audio.")
+	case r.duration() > maxLength:
+		return badFileError("The file is longer than 24 hours. Split it into shorter files.")
+	case video != nil && video.Width*video.Height > maxPixels:
+		return badFileError("The resolution is higher than 8K. Reduce it and upload the file again.")
+	case video != nil && video.dolbyVisionOnly():
+		return badFileError("Dolby Vision profile 5 is not supported. " +
+			"Export the video as SDR, HDR10 or HLG and upload it again.")
+	}
+	return nil
+}
+
+// videoCodecArgs returns the options that copy or transcode the video. padding is padFilter or "".
+func (r *probeResult) videoCodecArgs(video *probedStream, padding string) (args []string, isCopied bool) {
+	if r.copiesVideo(video) {
+		return []string{"-c:v", "copy"}, true
+	}
+	filters := video.deinterlaceFilter() + scaleFilter + video.toneMap() + fpsFilter + video.frameRate() + padding
+	return append(strings.Fields(x264Args), "-threads", ffmpegThreads, "-vf", filters), false
+}
+
+// audioCodecArgs returns the options that copy or transcode the audio.
+func (r *probeResult) audioCodecArgs(audio *probedStream, format string, isAudioOnly bool) (args []string, isCopied bool) {
+	canCopy, encoder := audio.canCopyAudio(format), "-c:a aac -b:a 160k -ac 2 -ar 48000"
+	if r.asMP3 && isAudioOnly {
+		canCopy = audio.Codec == "mp3" && audio.Channels == 2 && audio.SampleRate == "44100"
+		encoder = "-c:a libmp3lame -b:a 160k -ac 2 -ar 44100"
+	}
+	if canCopy && !r.transcodeAll && r.hidden[audio.Index] <= maxHiddenAudio {
+		return []string{"-c:a", "copy"}, true
+	}
+	args = strings.Fields(encoder)
+	if isAudioOnly {
+		args = append(args, "-af", closeGapsFilter)
+	}
+	return args, false
 }
 
 // closeGapsFilter makes the samples of an audio file consecutive. See also audioRetimer.

@@ -119,6 +119,21 @@ func (u *Uploads) sendReplica(ctx context.Context, node string, f *file, meta Me
 	if reply != replySend {
 		return errors.New(string(reply))
 	}
+	if err := u.sendContent(ctx, conn, source, f, &meta); err != nil {
+		return err
+	}
+	if err := conn.Receive(&reply); err != nil {
+		return err
+	}
+	if reply != replyStored {
+		return errors.New(string(reply))
+	}
+	return nil
+}
+
+// sendContent copies the bytes of f from source to conn, at replicationRate. It returns errRemoved if f
+// is removed meanwhile.
+func (u *Uploads) sendContent(ctx context.Context, conn io.Writer, source io.Reader, f *file, meta *Metadata) error {
 	b := make([]byte, bufferSize)
 	for start, sent := time.Now(), int64(0); sent < meta.Size; {
 		u.mu.Lock()
@@ -138,10 +153,7 @@ func (u *Uploads) sendReplica(ctx context.Context, node string, f *file, meta Me
 		// Wait until the time that the bytes sent so far should take at replicationRate.
 		_ = retry.Sleep(ctx, time.Duration(sent)*time.Second/replicationRate-time.Since(start))
 	}
-	if err = conn.Receive(&reply); err == nil && reply != replyStored {
-		err = errors.New(string(reply))
-	}
-	return err
+	return nil
 }
 
 // Handle receives a replica from another node.
@@ -186,6 +198,11 @@ func (u *Uploads) receiveReplica(c *rpc.Conn) error {
 	if err := c.Send(rpc.Line(replySend)); err != nil {
 		return err
 	}
+	return u.storeReplica(c, meta)
+}
+
+// storeReplica reads a replica's file from the connection, saves it with its Metadata, and registers it.
+func (u *Uploads) storeReplica(c *rpc.Conn, meta Metadata) error {
 	f := &file{Metadata: meta, path: filepath.Join(u.Folder, meta.Video.UUID), received: meta.Size, lastDataAt: u.Now()}
 	out, err := os.OpenFile(f.path+fileExt, os.O_CREATE|os.O_EXCL|os.O_WRONLY, 0o600)
 	if err != nil {

@@ -45,29 +45,39 @@ func declaredSize(r io.ReaderAt, format string, head []byte, offset int64) int64
 	case "matroska":
 		return matroskaSize(head)
 	case "avi", "wav":
-		// Programs that write to a pipe cannot know the size, and declare a placeholder near 2 or 4
-		// GiB instead. Ignore such sizes.
-		size := int64(binary.LittleEndian.Uint32(head[4:]))
-		isPlaceholder := size >= 1<<30 && (size+1<<20)%(1<<31) <= 2<<20 // within 1 MiB of 2 or 4 GiB
-		if !isPlaceholder {
-			return size
-		}
+		return riffSize(head)
 	case "aiff":
 		if size := int64(binary.BigEndian.Uint32(head[4:])); size < 1<<30 { // larger ones may be placeholders
 			return size
 		}
 	case "mp3":
-		// The first frame may have a Xing or Info header. That name is followed by 4 bytes each of
-		// flags, frame count and byte count.
-		const hasFramesAndBytes = 3
-		i := max(bytes.Index(head[:48], []byte("Xing")), bytes.Index(head[:48], []byte("Info")))
-		if i > 0 && head[i+7]&hasFramesAndBytes == hasFramesAndBytes {
-			// The Xing header's byte count may include tags that have since been removed, so allow
-			// the file to be slightly smaller.
-			return int64(binary.BigEndian.Uint32(head[i+12:])) * 15 / 16
-		}
+		return xingSize(head)
 	}
 	return 0
+}
+
+// riffSize returns the size in a RIFF header. Programs that write to a pipe cannot know the size, and
+// declare a placeholder near 2 or 4 GiB instead. For those it returns 0.
+func riffSize(head []byte) int64 {
+	size := int64(binary.LittleEndian.Uint32(head[4:]))
+	isPlaceholder := size >= 1<<30 && (size+1<<20)%(1<<31) <= 2<<20 // within 1 MiB of 2 or 4 GiB
+	if isPlaceholder {
+		return 0
+	}
+	return size
+}
+
+// xingSize returns the minimum size of an MP3 file whose first frame has a Xing or Info header, or else
+// 0. That name is followed by 4 bytes each of flags, frame count and byte count.
+func xingSize(head []byte) int64 {
+	const hasFramesAndBytes = 3
+	i := max(bytes.Index(head[:48], []byte("Xing")), bytes.Index(head[:48], []byte("Info")))
+	if i <= 0 || head[i+7]&hasFramesAndBytes != hasFramesAndBytes {
+		return 0
+	}
+	// The byte count may include tags that have since been removed, so allow the file to be slightly
+	// smaller.
+	return int64(binary.BigEndian.Uint32(head[i+12:])) * 15 / 16
 }
 
 // mp4Size returns the end of the last moov or mdat box (ISO/IEC 14496-12, section 4.2). It returns

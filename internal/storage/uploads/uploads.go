@@ -156,47 +156,52 @@ func New(o Options) (*Uploads, error) {
 	}
 	for _, e := range all {
 		if id, ok := strings.CutSuffix(e.Name(), fileExt); ok {
-			if _, err := os.Stat(filepath.Join(o.Folder, id+metadataExt)); errors.Is(err, fs.ErrNotExist) {
-				// A file without metadata is a replica that was still arriving when the node
-				// stopped.
-				_ = os.Remove(filepath.Join(o.Folder, e.Name()))
-			}
+			u.removeIfOrphaned(id)
 			continue
 		}
 		id, ok := strings.CutSuffix(e.Name(), metadataExt)
-		if !ok || strings.HasPrefix(id, ".") {
-			continue
+		if ok && !strings.HasPrefix(id, ".") {
+			u.loadFile(id)
 		}
-		f := &file{path: filepath.Join(o.Folder, id)}
-		text, err := os.ReadFile(f.path + metadataExt)
-		if err == nil {
-			err = json.Unmarshal(text, &f.Metadata)
-		}
-		info, statErr := os.Stat(f.path + fileExt)
-		if statErr != nil {
-			o.Log.Warn("upload cannot be resumed after restart", "error", statErr)
-			if errors.Is(statErr, fs.ErrNotExist) {
-				f.remove()
-			}
-			continue
-		}
-		isDamaged := f.Video.UUID != id
-		if err != nil {
-			isDamaged = true
-		}
-		if isDamaged {
-			o.Log.Warn("upload's metadata is damaged; rebuilding it", "video", id, "error", err)
-			// The true size is unknown, so treat the file as complete, which queues it. Its empty
-			// session then makes process call rebuildMetadata.
-			f.Metadata = Metadata{Size: info.Size(), Whole: true, Video: catalog.NewUpload{UUID: id}}
-		}
-		f.received, f.lastDataAt = info.Size(), info.ModTime()
-		if f.Of != "" {
-			u.replicas[id] = f
-			continue
-		}
-		u.restoreAge(f)
-		u.files[id] = f
 	}
 	return u, nil
+}
+
+// removeIfOrphaned removes a file that has no metadata. It is a replica that was still arriving when the
+// node stopped.
+func (u *Uploads) removeIfOrphaned(id string) {
+	if _, err := os.Stat(filepath.Join(u.Folder, id+metadataExt)); errors.Is(err, fs.ErrNotExist) {
+		_ = os.Remove(filepath.Join(u.Folder, id+fileExt))
+	}
+}
+
+// loadFile registers an upload or a replica from before a restart, given its video's UUID.
+func (u *Uploads) loadFile(id string) {
+	f := &file{path: filepath.Join(u.Folder, id)}
+	text, metadataErr := os.ReadFile(f.path + metadataExt)
+	if metadataErr == nil {
+		metadataErr = json.Unmarshal(text, &f.Metadata)
+	}
+	info, err := os.Stat(f.path + fileExt)
+	if err != nil {
+		u.Log.Warn("upload cannot be resumed after restart", "error", err)
+		if errors.Is(err, fs.ErrNotExist) {
+			f.remove()
+		}
+		return
+	}
+	isIntact := metadataErr == nil && f.Video.UUID == id
+	if !isIntact {
+		u.Log.Warn("upload's metadata is damaged; rebuilding it", "video", id, "error", metadataErr)
+		// The true size is unknown, so treat the file as complete, which queues it. Its empty
+		// session then makes process call rebuildMetadata.
+		f.Metadata = Metadata{Size: info.Size(), Whole: true, Video: catalog.NewUpload{UUID: id}}
+	}
+	f.received, f.lastDataAt = info.Size(), info.ModTime()
+	if isReplica := f.Of != ""; isReplica {
+		u.replicas[id] = f
+		return
+	}
+	u.restoreAge(f)
+	u.files[id] = f
 }
