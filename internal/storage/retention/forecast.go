@@ -109,12 +109,7 @@ func (e *Enforcer) forecasts(ctx context.Context, days map[media.LiveID]int) (ma
 			return nil, fmt.Errorf("look up station: %w", err)
 		}
 		// The stations share the disk and the storage limit.
-		var others float64
-		for other, otherUsage := range usages {
-			if other != id && days[other] > 0 {
-				others += max(0, otherUsage.growth(days[other]))
-			}
-		}
+		others := growthOfOthers(id, usages, days)
 		// fits has the most days that each limit allows.
 		fits := map[Limit]int{}
 		if disk := e.running.Store.Disk(); u.isLocal && disk.Err == nil {
@@ -138,6 +133,17 @@ func (e *Enforcer) forecasts(ctx context.Context, days map[media.LiveID]int) (ma
 		all[id] = f
 	}
 	return all, nil
+}
+
+// growthOfOthers returns how many more bytes the stations other than id need for the days that they are
+// to keep.
+func growthOfOthers(id media.LiveID, usages map[media.LiveID]usage, days map[media.LiveID]int) (bytes float64) {
+	for other, u := range usages {
+		if other != id && days[other] > 0 {
+			bytes += max(0, u.growth(days[other]))
+		}
+	}
+	return bytes
 }
 
 // withQuota adds the days that fit in a user's quota, if there is one.

@@ -104,19 +104,8 @@ func (e *Enforcer) dueDeletions(ctx context.Context) ([]deletion, error) {
 // atRisk, the radio stations' episodes that exceed a limit or soon will. The replays must be sorted
 // oldest first. reserved is the part of the size limit that running recordings need.
 func applyLimits(replays []replay, limits catalog.ReplayLimits, reserved int64) (due []deletion, atRisk []replay) {
-	tooOld := func(age time.Duration) bool { return limits.MaxAge > 0 && age > limits.MaxAge }
 	tooLarge := func(bytes int64) bool { return limits.MaxBytes != catalog.Unlimited && bytes > limits.MaxBytes }
-	// Replays that are too old are deleted first, then a station's music, and then all others.
-	rank := func(r replay) int {
-		switch {
-		case tooOld(r.age), r.leftArchive():
-			return 0
-		case r.station.Content == stations.Music:
-			return 1
-		}
-		return 2
-	}
-	slices.SortStableFunc(replays, func(a, b replay) int { return rank(a) - rank(b) })
+	slices.SortStableFunc(replays, func(a, b replay) int { return a.deletionRank(limits) - b.deletionRank(limits) })
 
 	var stored int64 // the size of the current replay and those after it
 	for _, r := range replays {
@@ -128,12 +117,12 @@ func applyLimits(replays []replay, limits catalog.ReplayLimits, reserved int64) 
 			needed = stored // the running recording may be music, which must not displace an episode
 			// Warn if it will be too old within the notice period, or 90% of the size limit is
 			// used.
-			if tooOld(r.age+noticePeriod) || tooLarge(stored+limits.MaxBytes/10) {
+			if exceedsMaxAge(r.age+noticePeriod, limits) || tooLarge(stored+limits.MaxBytes/10) {
 				atRisk = append(atRisk, r)
 			}
 		}
 		switch {
-		case tooOld(r.age):
+		case exceedsMaxAge(r.age, limits):
 			due = append(due, deletion{replay: r, reason: fmt.Sprintf("the replay was older than %v", limits.MaxAge)})
 		case r.leftArchive():
 			due = append(due, deletion{replay: r, reason: fmt.Sprintf("the replay was older than the archive's %d days", r.keepDays)})
@@ -145,4 +134,20 @@ func applyLimits(replays []replay, limits catalog.ReplayLimits, reserved int64) 
 		stored -= r.bytes
 	}
 	return due, atRisk
+}
+
+// deletionRank orders replays for deletion. Those that are too old come first, then a station's music,
+// and then all others.
+func (r replay) deletionRank(limits catalog.ReplayLimits) int {
+	switch {
+	case exceedsMaxAge(r.age, limits), r.leftArchive():
+		return 0
+	case r.station.Content == stations.Music:
+		return 1
+	}
+	return 2
+}
+
+func exceedsMaxAge(age time.Duration, limits catalog.ReplayLimits) bool {
+	return limits.MaxAge > 0 && age > limits.MaxAge
 }

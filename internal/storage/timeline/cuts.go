@@ -13,7 +13,8 @@ import (
 	"shoal/internal/storage/trim"
 )
 
-// This file turns the times of wanted parts into ranges of segments.
+// A part is one replay on a stream's timeline, and an edit lists the parts that the user wants by their
+// times of day. This file turns those times into ranges of segments.
 
 // cut is a place between two segments. A cut between two parts is at the start of the second.
 type cut struct {
@@ -88,12 +89,11 @@ func (v *view) drafts(ctx context.Context, wanted []WantedPart) (all []draft, er
 	c := &cutter{view: v}
 	var previous cut
 	for i, w := range wanted {
-		if !w.Start.Before(w.End) || i > 0 && w.Start.Before(wanted[i-1].End) {
+		overlapsPrevious := i > 0 && w.Start.Before(wanted[i-1].End)
+		if !w.Start.Before(w.End) || overlapsPrevious {
 			return nil, api.Invalid("parts", "must be in order, and must not be empty or overlap")
 		}
-		// Skip the part that is still being recorded, if the edit leaves it as it is. It is
-		// recognized by its start, because it has grown since the client saw it.
-		if slices.ContainsFunc(v.parts, func(e *entry) bool { return e.Video == "" && e.Start.Equal(w.Start) && e.Talk == w.Talk }) {
+		if v.isRunningPart(w) {
 			continue
 		}
 		from, err := c.nearest(ctx, w.Start)
@@ -121,6 +121,12 @@ func (v *view) drafts(ctx context.Context, wanted []WantedPart) (all []draft, er
 		return nil, api.Invalid("parts", "must contain some of the recording")
 	}
 	return append(all, v.rests(previous, cut{part: len(v.parts)})...), nil
+}
+
+// isRunningPart reports whether w is the part that is still being recorded, left as it is. That part has
+// no video yet. It is recognized by its start, because it has grown since the client saw it.
+func (v *view) isRunningPart(w WantedPart) bool {
+	return slices.ContainsFunc(v.parts, func(e *entry) bool { return e.Video == "" && e.Start.Equal(w.Start) && e.Talk == w.Talk })
 }
 
 // rests returns a draft for each piece between two cuts that is not a whole part. Whole parts that

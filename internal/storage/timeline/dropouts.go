@@ -45,15 +45,20 @@ func divideGaps(all []Period, music []aircheck.Period) (gaps, dropouts []Period)
 				filled.End = m.End
 			}
 			rest.Start = filled.End
-			if last := len(dropouts) - 1; last >= 0 && dropouts[last].End.Equal(filled.Start) {
-				dropouts[last].End = filled.End
-			} else {
-				dropouts = append(dropouts, filled)
-			}
+			dropouts = appendOrExtend(dropouts, filled)
 		}
 		if rest.length() > 0 {
 			gaps = append(gaps, rest)
 		}
 	}
 	return gaps, dropouts
+}
+
+// appendOrExtend appends p, or extends the last period if p starts at its end.
+func appendOrExtend(periods []Period, p Period) []Period {
+	if last := len(periods) - 1; last >= 0 && periods[last].End.Equal(p.Start) {
+		periods[last].End = p.End
+		return periods
+	}
+	return append(periods, p)
 }

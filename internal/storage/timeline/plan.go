@@ -68,7 +68,9 @@ func (s *Service) Apply(ctx context.Context, stream *catalog.Video, mayManage Ac
 	return preview, err
 }
 
-// planner turns drafts into a trim.Recut.
+// planner turns drafts into a trim.Recut. A draft is a part (a replay) as it would be after the edit.
+// The old parts that change are the Recut's sources, and the new ones its targets. A rest is a draft
+// that the edit does not list, but leaves over from an old part. See doc.go for the other terms.
 type planner struct {
 	*view
 	recut   trim.Recut
@@ -121,7 +123,9 @@ func (p *planner) add(ctx context.Context, d *draft, all []draft) error {
 	if d.isRest && !isWanted(all, first.Talk) {
 		d.Talk = first.Talk
 	}
-	if len(d.pieces) == 1 && d.pieces[0].IsWhole() && d.Talk == first.Talk && (d.Title == "" || d.Title == first.Name) {
+	keepsMedia := len(d.pieces) == 1 && d.pieces[0].IsWhole()
+	keepsTitle := d.Title == "" || d.Title == first.Name
+	if keepsMedia && keepsTitle && d.Talk == first.Talk {
 		return nil
 	}
 	if d.Talk != "" && p.indexOf(d.Talk) < 0 && !p.isPlaced(d.Talk) {
@@ -210,20 +214,7 @@ func (p *planner) label(index int, all []draft, estimates []slot) error {
 	// If the cut after an unrecorded talk lies inside a source, that talk's captions may trail into t.
 	t.FollowsUnrecorded = index > 0 && p.isRefusal(p.recut.Targets[index-1].Talk) && t.Pieces[0].From > 0
 
-	// Collect the unrecorded talks that the target may contain. It gains one if that comes from
-	// another source than the one whose video it keeps.
-	gainsUnrecorded := false
-	for _, piece := range t.Pieces {
-		e := p.entries[piece.Source]
-		found := p.unrecordedIn(e, Period{Start: e.source.StartAt(piece.Start), End: e.source.EndAt(piece.End)}, estimates)
-		gainsUnrecorded = gainsUnrecorded || piece.Source != t.Keeps && len(found) > 0
-		// A person who gives an unrecorded talk its own part thereby says that the other listed
-		// parts do not contain it. That does not clear a rest, which they have not looked at.
-		isElsewhere := func(talk string) bool { return !d.isRest && isWanted(all, talk) }
-		t.Unrecorded = append(t.Unrecorded, slices.DeleteFunc(found, isElsewhere)...)
-	}
-	slices.Sort(t.Unrecorded)
-	t.Unrecorded = slices.Compact(t.Unrecorded)
+	gainsUnrecorded := p.collectUnrecorded(t, d, all, estimates)
 
 	// The owner may keep a video's audience for media that was trimmed or restricted, but not for a
 	// talk that must not be recorded.
@@ -232,8 +223,28 @@ func (p *planner) label(index int, all []draft, estimates []slot) error {
 	if t.KeepAudience && (gainsUnrecorded || becomesRefused) && p.entries[t.Keeps].Privacy != catalog.Private {
 		return errUnrecorded
 	}
-	t.Private = becomesRefused || t.Untrims(p.recut.Sources) && !t.KeepAudience
+	t.Private = becomesRefused || (t.Untrims(p.recut.Sources) && !t.KeepAudience)
 	return nil
+}
+
+// collectUnrecorded sets t.Unrecorded to the talks marked Do not record that the target may contain.
+// It reports whether the target gains such a talk from another source than the one whose video it
+// keeps. d is the target's draft.
+func (p *planner) collectUnrecorded(t *trim.Target, d *draft, all []draft, estimates []slot) (gainsUnrecorded bool) {
+	for _, piece := range t.Pieces {
+		e := p.entries[piece.Source]
+		found := p.unrecordedIn(e, Period{Start: e.source.StartAt(piece.Start), End: e.source.EndAt(piece.End)}, estimates)
+		if piece.Source != t.Keeps && len(found) > 0 {
+			gainsUnrecorded = true
+		}
+		// A person who gives an unrecorded talk its own part thereby says that the other listed
+		// parts do not contain it. That does not clear a rest, which they have not looked at.
+		isElsewhere := func(talk string) bool { return !d.isRest && isWanted(all, talk) }
+		t.Unrecorded = append(t.Unrecorded, slices.DeleteFunc(found, isElsewhere)...)
+	}
+	slices.Sort(t.Unrecorded)
+	t.Unrecorded = slices.Compact(t.Unrecorded)
+	return gainsUnrecorded
 }
 
 // textsOf returns the texts of a target that is new or has another talk.

@@ -9,9 +9,10 @@ import (
 	"shoal/internal/storage/trim"
 )
 
-// This file estimates where the talks are that nobody pressed for. It divides each day at its
-// presses into runs, places the missed talks in those runs by their planned times and the shift,
-// and proposes the resulting slots as parts.
+// During a broadcast, the crew presses a button to start or end each talk, which normally cuts the
+// recording into parts. This file estimates where the talks are for which that press is missing. It
+// divides each day at its presses into runs, places the missed talks in those runs by their planned
+// times and the shift (how late the program ran), and proposes the resulting slots as parts.
 
 const (
 	// A talk's part reaches to the next talk if that begins within maxChangeover. Otherwise it gets
@@ -24,7 +25,7 @@ const (
 // slot is the time of a talk, of a break, or of neither.
 type slot struct {
 	Period
-	talk string
+	talk string // ID in the program; "" for neither
 }
 
 // run is the time from one press to the next.
@@ -40,7 +41,10 @@ type guess struct {
 	shift shift // of the first talk that the timetable has placed
 }
 
-// guess places the talks of the days to which some parts belong. manual replaces the estimated shifts.
+func (s shift) isKnown() bool { return s.basis != "" }
+
+// guess places the talks of the days to which some parts belong. If manual is not nil, it is a shift in
+// milliseconds that replaces the estimated ones.
 func (v *view) guess(ctx context.Context, parts []*entry, manual *int64) (g guess, err error) {
 	if len(v.program) == 0 {
 		return g, nil
@@ -62,7 +66,7 @@ func (v *view) guess(ctx context.Context, parts []*entry, manual *int64) (g gues
 				s = shift{by: time.Duration(*manual) * time.Millisecond, basis: basisManual}
 			}
 			missed := v.missedTalks(runs, i, s)
-			if len(missed) > 0 && g.shift.basis == "" {
+			if len(missed) > 0 && !g.shift.isKnown() {
 				g.shift = s
 			}
 			g.slots = append(g.slots, v.divide(r, missed, s)...)
@@ -84,7 +88,9 @@ func (v *view) runsOf(ctx context.Context, d *day) (all []run, err error) {
 		for i, s := range slots {
 			r := run{slot: s, fixed: e.Manual || e.locked != "", beginsBroadcast: i == 0 && e.FirstSegment == 0}
 			// Neighbors with the same talk, as after an outage, are one run.
-			if last := len(all) - 1; last >= 0 && !r.fixed && !all[last].fixed && all[last].talk == r.talk {
+			last := len(all) - 1
+			continuesLast := last >= 0 && !r.fixed && !all[last].fixed && all[last].talk == r.talk
+			if continuesLast {
 				all[last].End = r.End
 			} else {
 				all = append(all, r)
@@ -127,20 +133,10 @@ func (v *view) pressedSlots(e *entry) ([]slot, error) {
 // missedTalks returns the planned times of the talks that nobody started, and that fall into a run.
 // They must lie between the talks before and after that run in the program.
 func (v *view) missedTalks(runs []run, index int, s shift) (missed []slot) {
-	if s.basis == "" {
-		return nil // the shift is unknown, so the planned times say nothing
+	if !s.isKnown() {
+		return nil // without the shift, the planned times say nothing
 	}
-	// The candidates are v.program[first:end]: after the last talk that was started up to this run,
-	// and before any that was started later.
-	first, end := 0, len(v.program)
-	for i, r := range runs {
-		position := v.indexOf(r.talk)
-		if i <= index && position >= 0 {
-			first = position + 1
-		} else if position >= first {
-			end = min(end, position)
-		}
-	}
+	first, end := v.candidateRange(runs, index)
 	for _, t := range v.program[first:end] {
 		planned := Period{Start: t.Start.Add(s.by).UTC(), End: t.End.Add(s.by).UTC()}
 		// A small overlap may only mean that the run's own talk took longer, so half of a talk must
@@ -155,6 +151,21 @@ func (v *view) missedTalks(runs []run, index int, s shift) (missed []slot) {
 		}
 	}
 	return missed
+}
+
+// candidateRange returns the range of v.program that may have been missed during a run. It begins
+// after the last talk that was started up to this run, and ends before any that was started later.
+func (v *view) candidateRange(runs []run, index int) (first, end int) {
+	end = len(v.program)
+	for i, r := range runs {
+		position := v.indexOf(r.talk) // negative if the run has no talk of the program
+		if i <= index && position >= 0 {
+			first = position + 1
+		} else if position >= first {
+			end = min(end, position)
+		}
+	}
+	return first, end
 }
 
 // divide returns the slots that fill a run: its own, the missed talks, and the long pauses between them.
@@ -173,8 +184,10 @@ func (v *view) divide(r run, missed []slot, s shift) (all []slot) {
 		if end.After(r.End) {
 			end = r.End
 		}
-		if end = end.Truncate(time.Millisecond); end.After(at) {
-			all, at = append(all, slot{Period: Period{Start: at, End: end}, talk: talk}), end
+		end = end.Truncate(time.Millisecond)
+		if end.After(at) {
+			all = append(all, slot{Period: Period{Start: at, End: end}, talk: talk})
+			at = end
 		}
 	}
 	planned := append([]slot{own}, missed...)

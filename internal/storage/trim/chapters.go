@@ -36,16 +36,7 @@ func parseTimestamp(line string) (at time.Duration, rest string, ok bool) {
 // 19:30.
 func shiftChapters(description string, offset, trimmedLength, recordingLength time.Duration) string {
 	lines := strings.SplitAfter(description, "\n")
-	count := 0
-	for _, line := range lines {
-		if at, _, ok := parseTimestamp(line); ok {
-			count++
-			if at >= recordingLength {
-				return description
-			}
-		}
-	}
-	if count == 0 {
+	if !hasChapters(lines, recordingLength) {
 		return description
 	}
 	offset = offset.Round(time.Second)
@@ -71,6 +62,22 @@ func shiftChapters(description string, offset, trimmedLength, recordingLength ti
 		}
 	}
 	return strings.TrimRight(strings.Join(lines, ""), "\r\n")
+}
+
+// hasChapters reports whether some lines have timestamps, and all of those lie within the recording.
+func hasChapters(lines []string, recordingLength time.Duration) bool {
+	found := false
+	for _, line := range lines {
+		at, _, ok := parseTimestamp(line)
+		if !ok {
+			continue
+		}
+		if at >= recordingLength {
+			return false
+		}
+		found = true
+	}
+	return found
 }
 
 // remapChapters converts the times of a description's chapters with the given function, which must

@@ -131,6 +131,8 @@ func (c *openedCut) nearestTarget(offset time.Duration) (target recording.CutPoi
 // moveTo returns the edit that moves the cut to another of its targets. Both replays keep their
 // audiences, because talks.CheckMove has to allow the move.
 func (c *openedCut) moveTo(target recording.CutPoint) *Recut {
+	// The replay in which the target lies loses media. It is split at the target, which gives three
+	// pieces in all. The pieces before the target form the earlier replay, and the others the later one.
 	from, at := later, target.Time
 	if target.Time < 0 {
 		from, at = earlier, target.Time+c.sources[earlier].Duration

@@ -32,7 +32,8 @@ func (c *copier) carryCaptions(ctx context.Context, t *Target, starts []time.Dur
 				return nil, fmt.Errorf("read captions: %w", err)
 			}
 			isLive[track.Language] = isLive[track.Language] || bytes.HasPrefix(text, []byte(captions.LiveHeader))
-			cues[track.Language] = append(cues[track.Language], c.cuesOf(text, p, starts[i], i == 0 && t.FollowsUnrecorded)...)
+			followsUnrecorded := i == 0 && t.FollowsUnrecorded
+			cues[track.Language] = append(cues[track.Language], c.cuesOf(text, p, starts[i], followsUnrecorded)...)
 		}
 	}
 	packed := map[string][]byte{}
@@ -40,21 +41,30 @@ func (c *copier) carryCaptions(ctx context.Context, t *Target, starts []time.Dur
 		if len(text) == 0 {
 			continue
 		}
-		header := "WEBVTT"
-		if isLive[language] {
-			header = captions.LiveHeader
-		}
-		text = append([]byte(header+"\n"), text...)
-		body, err := captions.Compress(text)
+		body, err := packCaptions(language, text, isLive[language])
 		if err != nil {
 			return nil, err
-		}
-		if len(body) > catalog.MaxCaptionBytes || len(text) > captions.MaxTrackSize {
-			return nil, fmt.Errorf("captions in %s would be too large", language)
 		}
 		packed[language] = body
 	}
 	return packed, nil
+}
+
+// packCaptions adds a header to the cues of a language, and compresses them.
+func packCaptions(language string, cues []byte, isLive bool) ([]byte, error) {
+	header := "WEBVTT"
+	if isLive {
+		header = captions.LiveHeader
+	}
+	text := append([]byte(header+"\n"), cues...)
+	body, err := captions.Compress(text)
+	if err != nil {
+		return nil, err
+	}
+	if len(body) > catalog.MaxCaptionBytes || len(text) > captions.MaxTrackSize {
+		return nil, fmt.Errorf("captions in %s would be too large", language)
+	}
+	return body, nil
 }
 
 // cuesOf returns the cues of a piece without a header, moved so that the piece begins at start.

@@ -6,13 +6,14 @@ import (
 
 	"shoal/cluster/state"
 	"shoal/internal/catalog"
-	"shoal/internal/catalog/comments"
 	"shoal/internal/event/talks"
 )
 
-// See recut.go for the terms. A "board" is a venue's node, which may be offline. It then applies an
-// edit locally and queues the command, so the cluster may get it long after the sources have
-// changed.
+// A recut replaces some replays (the sources) with others (the targets), made of pieces of the same
+// media. A target either keeps one source's video or gets a new one. See recut.go for the other terms.
+//
+// A "board" is a venue's node, which may be offline. It then applies an edit locally and queues the
+// command, so the cluster may get it long after the sources have changed.
 
 // RegisterRecuts adds the command that edits a timeline, and its tables. Register and RegisterCuts must
 // be called too, and talks.RegisterDetails first.
@@ -45,7 +46,7 @@ type recutSource struct {
 
 type recutTarget struct {
 	Labels
-	Keeps     int             `json:"keeps"`
+	Keeps     int             `json:"keeps"`           // index of the source whose video it keeps, or the constant NewVideo
 	From      []int           `json:"from"`            // indexes of its sources
 	Joins     []int           `json:"joins,omitempty"` // indexes of the sources whose videos it replaces
 	NewVideo  string          `json:"newVideo"`        // the UUID that it gets unless it keeps a video
@@ -155,16 +156,32 @@ func (a *recutting) check() error {
 			return err
 		}
 	}
+	if err := a.checkSources(ctx); err != nil {
+		return err
+	}
+	return a.checkTargets(ctx)
+}
+
+// checkSources refuses a source that has changed, has become less public, or has another owner than
+// the first source.
+func (a *recutting) checkSources(ctx context.Context) error {
 	for i, s := range a.Sources {
 		version, err := sourceVersion(ctx, a.tx, s.Session)
 		if err != nil {
 			return err
 		}
 		v := a.videos[i]
-		if version != s.Version || s.Privacy.MorePublicThan(v.Privacy) || v.Channel.Account.ID != a.videos[0].Channel.Account.ID {
+		hasOtherOwner := v.Channel.Account.ID != a.videos[0].Channel.Account.ID
+		if version != s.Version || s.Privacy.MorePublicThan(v.Privacy) || hasOtherOwner {
 			return errCutChanged
 		}
 	}
+	return nil
+}
+
+// checkTargets refuses a target whose talk was marked Do not record since the edit was planned, or that
+// would undo a publication.
+func (a *recutting) checkTargets(ctx context.Context) error {
 	stream, err := talks.StreamOf(ctx, a.tx, a.videos[0].UUID)
 	if catalog.IgnoreNotFound(err) != nil {
 		return err
@@ -191,208 +208,4 @@ func (a *recutting) undoesPublishing(t *recutTarget) bool {
 	}
 	widens := slices.ContainsFunc(t.From, func(i int) bool { return a.viewers[t.Keeps].Exceeds(a.viewers[i]) })
 	return t.Private || widens && !t.KeepAudience
-}
-
-// replace carries the edit out. New videos come first, because they copy the sources' rows.
-func (a *recutting) replace(allPrivate bool) error {
-	for _, keeps := range []bool{false, true} {
-		for i := range a.Targets {
-			t := &a.Targets[i]
-			if (a.kept(t) != nil) != keeps {
-				continue
-			}
-			if err := a.applyTarget(t, allPrivate); err != nil {
-				return err
-			}
-		}
-	}
-	for i := range a.Targets {
-		if err := a.join(&a.Targets[i]); err != nil {
-			return err
-		}
-	}
-	return nil
-}
-
-// kept returns the video that a target keeps, or nil.
-func (a *recutting) kept(t *recutTarget) *catalog.Video {
-	if t.Keeps == NewVideo {
-		return nil
-	}
-	return a.videos[t.Keeps]
-}
-
-// remaining returns the indexes of those sources that still exist.
-func (a *recutting) remaining(sources []int) []int {
-	return slices.DeleteFunc(slices.Clone(sources), func(i int) bool { return a.videos[i] == nil })
-}
-
-// applyTarget gives a target its video, recording, texts, audience and place on the timeline. It
-// does nothing if all of the target's sources are gone.
-func (a *recutting) applyTarget(t *recutTarget, private bool) error {
-	from := a.remaining(t.From)
-	if len(from) == 0 {
-		return nil
-	}
-	session, err := a.applyMedia(t, from[0])
-	if err != nil {
-		return err
-	}
-	video, err := catalog.VideoOfRecordingTx(a.tx, session)
-	if err != nil {
-		return err
-	}
-	revision := catalog.ReplayRevision{Name: t.Name, Description: t.Description, Private: private || t.Private}
-	// Unless the owner keeps the audience, the video must allow no more than each of its sources
-	// does.
-	for _, i := range from {
-		if t.KeepAudience {
-			break
-		}
-		revision.NoDownload = revision.NoDownload || !a.videos[i].Download
-		if a.kept(t) != nil && a.viewers[t.Keeps].Exceeds(a.viewers[i]) {
-			revision.Private = true
-		}
-	}
-	placement := t.Placement
-	placement.Music = a.isMusic(t.From)
-	if err := talks.PlaceTx(a.tx, session, placement); err != nil {
-		return err
-	}
-	// Room is set if the target's talk changes, and the video's original date then follows its
-	// start.
-	if t.Room != nil {
-		revision.Original, err = a.startOf(t)
-		if err != nil {
-			return err
-		}
-		if err := talks.SetRoomTx(a.tx, video.ID, *t.Room); err != nil {
-			return err
-		}
-	}
-	if err := catalog.ReviseReplayTx(a.tx, video.UUID, revision); err != nil {
-		return err
-	}
-	// Nodes may still have the end of the broadcast in memory, including media that is now private.
-	// An access of -1 stops them from serving it; see setTrim.Apply.
-	_, err = a.tx.Exec(`UPDATE broadcast_end SET access = -1 WHERE video_id = (SELECT video_id FROM session WHERE uuid = ?)`,
-		t.Placement.Session)
-	return err
-}
-
-// isMusic reports whether all of the given sources are music that nobody has renamed or published since
-// the edit was planned. Anything else may be an episode, which must not be deleted as music.
-func (a *recutting) isMusic(sources []int) bool {
-	for _, i := range sources {
-		planned, v := a.Sources[i], a.videos[i]
-		if v == nil || !planned.Music || v.Name != planned.Name || v.Privacy != planned.Privacy {
-			return false
-		}
-	}
-	return true
-}
-
-// startOf returns a target's start in Unix milliseconds, or nil if its stream has been deleted.
-func (a *recutting) startOf(t *recutTarget) (*int64, error) {
-	return state.Value[*int64](context.Background(), a.tx, "start of a part",
-		`SELECT (SELECT start_at + ? FROM session WHERE uuid = ?)`, t.Placement.Offset.Milliseconds(), t.Placement.Session)
-}
-
-// applyMedia gives a target its video and its recording, and returns the recording's session. first is
-// the index of its first source.
-func (a *recutting) applyMedia(t *recutTarget, first int) (string, error) {
-	if t.Media == nil {
-		return a.Sources[first].Session, nil
-	}
-	media := *t.Media
-	for _, r := range t.Replacements {
-		i := slices.IndexFunc(a.Sources, func(s recutSource) bool { return s.Session == r.Session })
-		if a.videos[i] == nil {
-			continue // its media was deleted, or belongs to the recordings of another edit
-		}
-		if err := catalog.AddReplacement(a.tx, r); err != nil {
-			return "", err
-		}
-		if err := a.repeatLanguageDeletions(a.Sources[i], r.Successor); err != nil {
-			return "", err
-		}
-	}
-	if kept := a.kept(t); kept != nil {
-		media.Video, media.OldSession = kept.UUID, a.Sources[t.Keeps].Session
-		if _, err := a.tx.Exec(`DELETE FROM replay_part WHERE recording = ?`, media.OldSession); err != nil {
-			return "", err
-		}
-		return media.Trim.Session, media.apply(a.tx)
-	}
-	// The target gets a new video, as a copy of its first source's.
-	media.Video = t.NewVideo
-	id, err := catalog.CopyReplayTx(a.tx, *a.videos[first], media.Video)
-	if err != nil {
-		return "", err
-	}
-	r := media.Tracks.recording(media.Trim.Session)
-	r.Duration, r.Bytes = media.Duration, media.Bytes
-	if err := catalog.AddRecordingTx(a.tx, id, r, a.Sources[first].Session); err != nil {
-		return "", err
-	}
-	return media.Trim.Session, media.applyCaptionsAndTrim(a.tx)
-}
-
-// repeatLanguageDeletions deletes from a copy the languages that its source has lost since an offline
-// board made it.
-func (a *recutting) repeatLanguageDeletions(source recutSource, successor string) error {
-	codes, err := deletedLanguages(context.Background(), a.tx, source.Session)
-	if err != nil {
-		return err
-	}
-	for _, code := range codes {
-		if slices.Contains(source.DeletedLanguages, code) {
-			continue
-		}
-		if _, err := a.tx.Exec(`INSERT OR IGNORE INTO deleted_language VALUES (?, ?)`, successor, code); err != nil {
-			return err
-		}
-	}
-	return nil
-}
-
-// join deletes the videos that a target replaces, and gives it what has referred to them.
-func (a *recutting) join(t *recutTarget) error {
-	for _, i := range a.remaining(t.Joins) {
-		from := a.videos[i]
-		into, err := catalog.VideoOfRecordingTx(a.tx, t.Media.Trim.Session)
-		if err != nil {
-			return err
-		}
-		if err := comments.MoveTx(a.tx, from.UUID, into.UUID); err != nil {
-			return err
-		}
-		// A short link that works at any privacy could open a video that its holders were not given.
-		err = a.execIfTable("short_link", `UPDATE short_link SET video_id = ?, any_privacy = any_privacy AND ? WHERE video_id = ?`,
-			into.ID, from.Privacy == into.Privacy, from.ID)
-		if err != nil {
-			return err
-		}
-		// Move the entries of playlists that lack the target. Their start and stop times no longer
-		// apply. A playlist reveals its videos' links, so an unlisted target takes only the entries
-		// of an unlisted video.
-		err = a.execIfTable("playlist_video", `UPDATE playlist_video SET video = ?1, start = NULL, stop = NULL
-			WHERE video = ?2 AND playlist NOT IN (SELECT playlist FROM playlist_video WHERE video = ?1) AND ?3`,
-			into.ID, from.ID, into.Privacy != catalog.Unlisted || from.Privacy == catalog.Unlisted)
-		if err != nil {
-			return err
-		}
-		if err := catalog.JoinReplayTx(a.tx, from, &into); err != nil {
-			return err
-		}
-	}
-	return nil
-}
-
-func (a *recutting) execIfTable(table, statement string, args ...any) error {
-	exists, err := state.HasTable(context.Background(), a.tx, table)
-	if exists {
-		_, err = a.tx.Exec(statement, args...)
-	}
-	return err
 }

@@ -15,8 +15,9 @@ import (
 	"shoal/internal/sys/retry"
 )
 
-// This file carries out an order: it copies the targets' media into new recordings, and then
-// proposes the Raft command. See recut.go for the terms.
+// This file carries out an order, which is a queued edit that replaces some replays (the sources) with
+// others (the targets), made of pieces of the same media. It copies the targets' media into new
+// recordings, and then proposes the Raft command. See recut.go for the other terms.
 
 const (
 	// While a stream is on the air, a copy rests restFactor times as long as it has worked, at most for
@@ -64,12 +65,7 @@ func (s *Splitter) recut(ctx context.Context, o order) error {
 		}
 	}
 	c := &copier{Splitter: s, order: o, sources: sources, command: newRecut(o, sources), restedAt: time.Now()}
-	var copies []newRecording
-	for i := range o.Targets {
-		if o.Targets[i].IsCopied() {
-			copies = append(copies, newRecording{session: o.Sessions[i], write: func(dir string) error { return c.write(ctx, i, dir) }})
-		}
-	}
+	copies := c.newRecordings(ctx)
 	defer s.Replicas.Wake()
 	err = s.createRecordings(ctx, copies, func() error {
 		err := s.proposeRecut(ctx, c.command, o.Move != nil, c.olderCommand())
@@ -213,6 +209,18 @@ type copier struct {
 	sources  []*Source
 	command  recut
 	restedAt time.Time
+}
+
+// newRecordings returns a recording to create for each target whose media must be copied.
+func (c *copier) newRecordings(ctx context.Context) (all []newRecording) {
+	for i := range c.order.Targets {
+		if !c.order.Targets[i].IsCopied() {
+			continue
+		}
+		write := func(dir string) error { return c.write(ctx, i, dir) }
+		all = append(all, newRecording{session: c.order.Sessions[i], write: write})
+	}
+	return all
 }
 
 // write copies the target with the given index into dir.

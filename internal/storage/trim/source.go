@@ -39,7 +39,7 @@ type Source struct {
 	stretches []recording.Stretch
 }
 
-// Span is a stretch of a Source without a gap.
+// Span is a range of a Source without a gap. It consists of one or more of the recording's stretches.
 type Span struct {
 	Start, End time.Time
 	Offset     time.Duration // of Start, in the untrimmed recording
@@ -112,15 +112,7 @@ func spansOf(part *talks.Part, stretches []recording.Stretch) (all []Span) {
 			continue
 		}
 		previous := &stretches[i-1]
-		gap := s.Date.Sub(previous.Date) - (s.Begin - previous.Begin)
-		// An edited part stores its gaps, because its media may come from several recordings.
-		if part.Edited {
-			gap = 0
-			if j := slices.IndexFunc(part.Resumes, func(r talks.Resumption) bool { return r.Segment == s.First.Number }); j >= 0 {
-				gap = part.Resumes[j].At - s.Begin - gaps
-			}
-		}
-		gap = min(gap, room-gaps)
+		gap := min(gapBefore(part, previous, &s, gaps), room-gaps)
 		if gap >= MinGap {
 			gaps += gap
 		}
@@ -130,6 +122,20 @@ func spansOf(part *talks.Part, stretches []recording.Stretch) (all []Span) {
 		all[len(all)-1].End = at(s.End + gaps)
 	}
 	return all
+}
+
+// gapBefore returns the time that playback leaves out between the stretches previous and s. earlierGaps
+// is the sum of the gaps before those.
+func gapBefore(part *talks.Part, previous, s *recording.Stretch, earlierGaps time.Duration) time.Duration {
+	if !part.Edited {
+		return s.Date.Sub(previous.Date) - (s.Begin - previous.Begin)
+	}
+	// An edited part stores its gaps, because its media may come from several recordings.
+	i := slices.IndexFunc(part.Resumes, func(r talks.Resumption) bool { return r.Segment == s.First.Number })
+	if i < 0 {
+		return 0
+	}
+	return part.Resumes[i].At - s.Begin - earlierGaps
 }
 
 // StartAt returns the time of day of media that starts at an offset.

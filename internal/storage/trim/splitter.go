@@ -137,27 +137,40 @@ func (s *Splitter) check(ctx context.Context, session string) {
 		return
 	}
 	defer s.publishFailures()
-	t, err := s.Get(ctx, session)
-	current := checkedVersion{modified: t.Section.Modified, size: s.Files.Size(session)}
-	seen, ok := s.checked[session]
-	switch {
-	case err != nil: // handled below
-	case t.Origin != "" && current.size == 0: // a part of a split replay, without local files
-		err = s.restorePart(ctx, session, t)
-	case !ok || seen != current:
-		err = s.split(ctx, session, t)
-		if err == nil {
-			err = s.followGrowth(ctx, session)
-		}
-		if err == nil {
-			s.checked[session] = current
-		}
-	}
+	err := s.checkOnce(ctx, session)
 	// The not-found errors mean that the recording is not a replay, or is not on this node.
 	if err == nil || errors.Is(err, catalog.ErrNotFound) || errors.Is(err, blob.ErrNotFound) || ctx.Err() != nil {
 		delete(s.failed, session)
 		return
 	}
+	s.recordFailure(session, err)
+}
+
+// checkOnce does the work of check, without the backoff.
+func (s *Splitter) checkOnce(ctx context.Context, session string) error {
+	t, err := s.Get(ctx, session)
+	current := checkedVersion{modified: t.Section.Modified, size: s.Files.Size(session)}
+	if err != nil {
+		return err
+	}
+	if t.Origin != "" && current.size == 0 { // a part of a split replay, without local files
+		return s.restorePart(ctx, session, t)
+	}
+	if seen, ok := s.checked[session]; ok && seen == current {
+		return nil
+	}
+	if err := s.split(ctx, session, t); err != nil {
+		return err
+	}
+	if err := s.followGrowth(ctx, session); err != nil {
+		return err
+	}
+	s.checked[session] = current
+	return nil
+}
+
+// recordFailure logs a failed check, and doubles the delay before the next one.
+func (s *Splitter) recordFailure(session string, err error) {
 	delay := min(max(2*s.failed[session].delay, minRetryDelay), maxRetryDelay)
 	failure := failedCheck{until: time.Now().Add(delay), delay: delay}
 	if errors.Is(err, replica.ErrIncomplete) || errors.Is(err, state.ErrNotYet) || errors.Is(err, errTrimChanged) {
