@@ -71,20 +71,26 @@ func (p *Proxy) chargeFunc(ctx context.Context, bitRate *int64) func(n, remainin
 				return errDeclined
 			}
 		}
-		// Each write uses up prepaid bytes. Once none are left, the loop below charges the write.
-		if prepaid -= n; prepaid >= 0 {
+		prepaid -= n
+		if prepaid >= 0 {
 			return nil
 		}
-		for deadline := time.Now().Add(fetchTimeout); !p.charge(*bitRate, n); {
-			if retry.Sleep(ctx, budgetPollInterval) != nil {
-				return errShutdown
-			}
-			if time.Now().After(deadline) {
-				return errDeclined
-			}
-		}
-		return nil
+		return p.awaitCharge(ctx, bitRate, n)
 	}
+}
+
+// awaitCharge waits up to fetchTimeout until the budget allows n more bytes, and deducts them.
+func (p *Proxy) awaitCharge(ctx context.Context, bitRate *int64, n int64) *failure {
+	deadline := time.Now().Add(fetchTimeout)
+	for !p.charge(*bitRate, n) {
+		if retry.Sleep(ctx, budgetPollInterval) != nil {
+			return errShutdown
+		}
+		if time.Now().After(deadline) {
+			return errDeclined
+		}
+	}
+	return nil
 }
 
 // syncBudget deducts what the other nodes have sent since the last sync.

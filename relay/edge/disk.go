@@ -177,12 +177,21 @@ func (c *diskCache) trim(ctx context.Context) {
 		c.scannedAt = time.Time{} // another disk may take its place
 		return
 	}
-	// Eviction starts above highWater, and continues down to lowWater.
 	highWater, lowWater := s.Limit/10*9, s.Limit/10*8
 	if s.Used <= highWater && time.Since(c.scannedAt) < scanInterval {
 		return
 	}
-	files, used := scanDisk(s.dir)
+	used := evictFromDisk(s.dir, highWater, lowWater)
+	// Correct the counter by the difference, so that writes during the scan stay counted. If the scan
+	// has seen such a block too, the block counts twice until the next scan.
+	c.used.Add(used - s.Used)
+	c.scannedAt = time.Now()
+}
+
+// evictFromDisk removes the expired files. If the cache exceeds highWater, it also removes the least
+// recently used ones down to lowWater. It returns the size of the remaining files.
+func evictFromDisk(root string, highWater, lowWater int64) int64 {
+	files, used := scanDisk(root)
 	full := used > highWater
 	for _, f := range files {
 		needsRoom := full && used > lowWater
@@ -194,10 +203,7 @@ func (c *diskCache) trim(ctx context.Context) {
 			used -= f.size
 		}
 	}
-	// Correct the counter by the difference, so that writes during the scan stay counted. If the scan
-	// has seen such a block too, the block counts twice until the next scan.
-	c.used.Add(used - s.Used)
-	c.scannedAt = time.Now()
+	return used
 }
 
 type cachedFile struct {

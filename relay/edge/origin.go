@@ -100,9 +100,10 @@ func (o Origin) normalize(allowHTTP bool) (Origin, *SettingError) {
 		o.Path = cmp.Or(o.Path, peerTubePath)
 	}
 	dirs := strings.FieldsFunc(o.Path, func(r rune) bool { return r == '/' })
-	if slices.ContainsFunc(dirs, func(dir string) bool {
+	isForbidden := func(dir string) bool {
 		return !fileNamePattern.MatchString(dir) || strings.EqualFold(dir, privateFolder)
-	}) {
+	}
+	if slices.ContainsFunc(dirs, isForbidden) {
 		return o, &SettingError{
 			Field: "path",
 			Text:  `must be a directory such as /hls/, named with letters, digits, ".", "_" and "-", and not "private"`,

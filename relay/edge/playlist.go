@@ -72,15 +72,7 @@ func parsePlaylist(base *url.URL, text string) (p playlist, err error) {
 			return u.String()
 		}
 		name = strings.Clone(name) // do not keep the whole URL in memory
-		switch {
-		// The first two cases record a media file or a playlist as mirrored. A file of another
-		// type, or one that exceeds the limit for its kind, is left to the origin.
-		case mediaTypes[path.Ext(name)] != "" && p.files.add(name): // add fails if the set is full
-		case path.Ext(name) == ".m3u8" && (slices.Contains(p.playlists, name) || len(p.playlists) < maxMediaPlaylists):
-			if !slices.Contains(p.playlists, name) {
-				p.playlists = append(p.playlists, name)
-			}
-		default:
+		if !p.addMirrored(name) {
 			return u.String()
 		}
 		return name
@@ -89,6 +81,24 @@ func parsePlaylist(base *url.URL, text string) (p playlist, err error) {
 		return playlist{}, err
 	}
 	return p, nil
+}
+
+// addMirrored records a media file or a playlist as mirrored. It returns false for a file of another
+// type, or one that exceeds the limit for its kind. Such a file is left to the origin.
+func (p *playlist) addMirrored(name string) bool {
+	extension := path.Ext(name)
+	switch {
+	case mediaTypes[extension] != "":
+		return p.files.add(name) // fails if the set is full
+	case extension != ".m3u8":
+		return false
+	case slices.Contains(p.playlists, name):
+		return true
+	case len(p.playlists) >= maxMediaPlaylists:
+		return false
+	}
+	p.playlists = append(p.playlists, name)
+	return true
 }
 
 // rewriteURIs replaces each URI of a playlist with the result of resolveURI, and drops
@@ -106,13 +116,7 @@ func rewriteURIs(text string, resolveURI func(uri string) string) (string, error
 		case slices.ContainsFunc(originOnlyTags, func(tag string) bool { return strings.HasPrefix(line, tag) }):
 			continue
 		case strings.HasPrefix(line, "#"):
-			if !strings.Contains(line, `URI="`) {
-				break
-			}
-			if m := uriAttribute.FindStringSubmatchIndex(line); m != nil {
-				start, end := m[4], m[5] // the second group, which is the text between the quotes
-				line = line[:start] + resolveURI(line[start:end]) + line[end:]
-			}
+			line = rewriteTag(line, resolveURI)
 		case line != "":
 			if line != last {
 				last, lastResolved = line, resolveURI(line)
@@ -126,4 +130,17 @@ func rewriteURIs(text string, resolveURI func(uri string) string) (string, error
 		out.WriteByte('\n')
 	}
 	return out.String(), nil
+}
+
+// rewriteTag replaces the URI attribute of a tag, if it has one.
+func rewriteTag(line string, resolveURI func(uri string) string) string {
+	if !strings.Contains(line, `URI="`) { // cheaper than the regular expression
+		return line
+	}
+	m := uriAttribute.FindStringSubmatchIndex(line)
+	if m == nil {
+		return line
+	}
+	start, end := m[4], m[5] // the second group, which is the text between the quotes
+	return line[:start] + resolveURI(line[start:end]) + line[end:]
 }

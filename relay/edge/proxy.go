@@ -161,6 +161,12 @@ func (p *Proxy) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 	if f == nil || r.Context().Err() != nil {
 		return
 	}
+	t.writeFailure(w, r, f)
+}
+
+// writeFailure answers with an error, or with a redirect back to the origin. Only the redirect needs a
+// target that was resolved.
+func (t target) writeFailure(w http.ResponseWriter, r *http.Request, f *failure) {
 	h := w.Header()
 	h.Set("Cache-Control", "no-store")
 	if f.Status == http.StatusTemporaryRedirect {
@@ -195,8 +201,7 @@ func (p *Proxy) serve(w http.ResponseWriter, r *http.Request, t target) *failure
 	// the range ends beyond that size, errReplaced redirects the viewer back to the origin. This
 	// applies only to requests with checkedQuery, which the origin redirected here after a health
 	// check.
-	_, last, _ := strings.Cut(r.Header.Get("Range"), "-")
-	if n, err := strconv.ParseInt(last, 10, 64); err == nil && n >= firstBlock.Version.Size && r.URL.RawQuery == checkedQuery {
+	if r.URL.RawQuery == checkedQuery && rangeEndsBeyond(r, firstBlock.Version.Size) {
 		firstBlock.release()
 		return errReplaced
 	}
@@ -214,6 +219,14 @@ func (p *Proxy) serve(w http.ResponseWriter, r *http.Request, t target) *failure
 	const gzipped = false
 	size := t.setHeaders(firstBlock, gzipped, w.Header().Set)
 	return out.serve(r, size)
+}
+
+// rangeEndsBeyond reports whether a request's Range header names a last byte that a file of the given
+// size lacks.
+func rangeEndsBeyond(r *http.Request, size int64) bool {
+	_, text, _ := strings.Cut(r.Header.Get("Range"), "-")
+	last, err := strconv.ParseInt(text, 10, 64)
+	return err == nil && last >= size
 }
 
 // serveGzipped sends a whole playlist or hash list in compressed form.

@@ -78,23 +78,34 @@ func (p *Proxy) Status(ctx context.Context, publicURL string) (Status, error) {
 		all = append(all, totals...)
 	}
 	for _, o := range setting.Origins {
-		s, checked := OriginStatus{Origin: o, Nginx: o.Nginx(publicURL), Lines: o.lines(public, servers)}, false
-		for _, t := range all {
-			if t.Origin.Base() != o.Base() {
-				continue
-			}
-			s.Sent, s.Fetched, s.Returned = s.Sent+t.Sent, s.Fetched+t.Fetched, s.Returned+t.Returned
-			checked, s.Outdated = checked || t.Checked, s.Outdated || t.Unchecked
-			if t.Problem != nil && (s.Problem == nil || t.Problem.Time > s.Problem.Time) {
-				s.Problem = t.Problem
-			}
-		}
-		s.Saved = max(0, s.Sent-s.Fetched)
-		// An origin that has sent viewers here without ever using the health check is outdated too.
-		s.Outdated = s.Outdated || s.Sent > 0 && !checked
+		s := OriginStatus{Origin: o, Nginx: o.Nginx(publicURL), Lines: o.lines(public, servers)}
+		s.sumTotals(all)
 		status.Origins = append(status.Origins, s)
 	}
 	return status, nil
+}
+
+// sumTotals fills in the status from those of the nodes' totals that concern its origin.
+func (s *OriginStatus) sumTotals(all []Totals) {
+	usedHealthCheck := false
+	for _, t := range all {
+		if t.Origin.Base() != s.Origin.Base() {
+			continue
+		}
+		s.Sent += t.Sent
+		s.Fetched += t.Fetched
+		s.Returned += t.Returned
+		usedHealthCheck = usedHealthCheck || t.Checked
+		s.Outdated = s.Outdated || t.Unchecked
+		if t.Problem != nil && (s.Problem == nil || t.Problem.Time > s.Problem.Time) {
+			s.Problem = t.Problem
+		}
+	}
+	s.Saved = max(0, s.Sent-s.Fetched)
+	// An origin that has sent viewers here without ever using the health check is outdated too.
+	if s.Sent > 0 && !usedHealthCheck {
+		s.Outdated = true
+	}
 }
 
 // reportProblem records a failure as the origin's latest problem, and logs the first one of each

@@ -101,14 +101,8 @@ func failedObject(err error) object { return object{Failure: classify(err), TTL:
 // fetch requests a block from the origin. If the caller has an expired copy and the origin's file
 // is unchanged, fetch returns that copy with a new TTL.
 func (u *upstream) fetch(ctx context.Context, b block, expired object) (object, error) {
-	mimeType, _ := contentType(b.Name)
 	isText := isText(b.Name)
-	ttl := mediaTTL
-	if isText {
-		ttl = textTTL
-	} else if b.Version.Validator != 0 { // only the blocks after block 0 carry a version
-		ttl = blockTTL
-	}
+	ttl := b.defaultTTL()
 	shouldRevalidate := expired.Version.Validator != 0 && (!isText || len(expired.data) > smallTextSize)
 	if shouldRevalidate && u.isUnchanged(ctx, b.Name, expired.Version) {
 		expired.TTL = min(ttl, expired.maxTTL(b))
@@ -132,26 +126,52 @@ func (u *upstream) fetch(ctx context.Context, b block, expired object) (object, 
 	if obj.Version.Size, err = validateRange(resp, offset, limit); err != nil {
 		return object{}, errMalformed.withCause(err)
 	}
-	switch {
-	case b.Number > 0 && (obj.Version.Size != b.Version.Size || obj.Version.Validator != b.Version.Validator):
+	differsFromFirstBlock := obj.Version.Size != b.Version.Size || obj.Version.Validator != b.Version.Validator
+	if b.Number > 0 && differsFromFirstBlock {
 		return object{}, errReplaced
+	}
+	if obj.data, err = u.servableBody(b.Name, resp); err != nil {
+		return object{}, err
+	}
+	obj.Version.Sum = crc32.ChecksumIEEE(obj.data)
+	obj.TTL = min(ttl, obj.maxTTL(b))
+	return obj, nil
+}
+
+// servableBody checks that a response has the kind of content that the file's name promises. It returns
+// the body as viewers get it, which for a playlist is rewritten.
+func (u *upstream) servableBody(name string, resp *fetch.Response) (body []byte, err error) {
+	mimeType, _ := contentType(name)
+	body = resp.Body
+	switch {
 	case mimeType == playlistType:
-		if obj.data, err = u.rewritePlaylist(b.Name, obj.data); errors.Is(err, errLongPlaylist) {
-			return object{}, errTooLarge
+		body, err = u.rewritePlaylist(name, body)
+		if errors.Is(err, errLongPlaylist) {
+			return nil, errTooLarge
 		}
-	case mimeType == hashesType && !json.Valid(obj.data):
+	case mimeType == hashesType && !json.Valid(body):
 		err = errors.New("invalid JSON")
-	case !isText && strings.HasPrefix(resp.Header.Get("Content-Type"), "text/html"):
+	case !isText(name) && strings.HasPrefix(resp.Header.Get("Content-Type"), "text/html"):
 		err = errors.New("received a web page instead of media")
 	// Some S3 servers repeat the encoding of the upload, which does not apply to the download.
 	case strings.TrimPrefix(resp.Header.Get("Content-Encoding"), "aws-chunked") != "":
 		err = errors.New("unexpected Content-Encoding")
 	}
 	if err != nil {
-		return object{}, errMalformed.withCause(err)
+		return nil, errMalformed.withCause(err)
 	}
-	obj.Version.Sum, obj.TTL = crc32.ChecksumIEEE(obj.data), min(ttl, obj.maxTTL(b))
-	return obj, nil
+	return body, nil
+}
+
+// defaultTTL returns the block's TTL, which object.maxTTL may shorten.
+func (b block) defaultTTL() time.Duration {
+	switch {
+	case isText(b.Name):
+		return textTTL
+	case b.Version.Validator != 0: // only the blocks after block 0 carry a version
+		return blockTTL
+	}
+	return mediaTTL
 }
 
 // maxTTL returns how long the object may be served as block b before it is revalidated.
