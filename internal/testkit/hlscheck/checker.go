@@ -24,7 +24,7 @@ type checker struct {
 	rec       *recorder
 	file      string // file name of the playlist
 	rendition media.RenditionID
-	classic   bool
+	classic   bool // the playlist is for players without low-latency support
 }
 
 func (c *checker) recordViolation(rule, where, format string, args ...any) {
@@ -42,27 +42,13 @@ func partLabel(s *segment, n int) string { return fmt.Sprintf("segment %d part %
 
 // checkPlaylist checks a playlist (not a delta update) by itself.
 func (c *checker) checkPlaylist(p *playlist) {
-	if c.classic {
-		if p.lowLatency {
-			c.recordViolation(ruleClassic, "", "unexpected low-latency tags")
-		}
-	} else {
+	if !c.classic {
 		c.checkControl(p)
+	} else if p.lowLatency {
+		c.recordViolation(ruleClassic, "", "unexpected low-latency tags")
 	}
-	// A classic playlist may have a longer target duration, because it merges segments.
-	want := uint64(targetDuration / time.Second)
-	if p.targetSeconds < want || p.targetSeconds > want && !c.classic {
-		c.recordViolation(ruleTarget, "", "TARGETDURATION is %d", p.targetSeconds)
-	}
-	minVersion := uint64(6) // EXT-X-MAP
-	for i := range p.segments {
-		if p.segments[i].gap {
-			minVersion = 8 // EXT-X-GAP
-		}
-	}
-	if p.version < minVersion {
-		c.recordViolation(ruleVersion, "", "EXT-X-VERSION is %d, but %d is needed", p.version, minVersion)
-	}
+	c.checkTargetDuration(p)
+	c.checkVersion(p)
 	for i := range p.segments {
 		s := &p.segments[i]
 		c.checkSegment(p, s)
@@ -76,6 +62,27 @@ func (c *checker) checkPlaylist(p *playlist) {
 	if !c.classic {
 		c.checkListedParts(p)
 		c.checkHint(p)
+	}
+}
+
+func (c *checker) checkTargetDuration(p *playlist) {
+	// A classic playlist may have a longer target duration, because it merges segments.
+	want := uint64(targetDuration / time.Second)
+	if p.targetSeconds < want || p.targetSeconds > want && !c.classic {
+		c.recordViolation(ruleTarget, "", "TARGETDURATION is %d", p.targetSeconds)
+	}
+}
+
+// checkVersion checks that EXT-X-VERSION is high enough for the segments' tags.
+func (c *checker) checkVersion(p *playlist) {
+	minVersion := uint64(6) // EXT-X-MAP
+	for i := range p.segments {
+		if p.segments[i].gap {
+			minVersion = 8 // EXT-X-GAP
+		}
+	}
+	if p.version < minVersion {
+		c.recordViolation(ruleVersion, "", "EXT-X-VERSION is %d, but %d is needed", p.version, minVersion)
 	}
 }
 
@@ -223,7 +230,9 @@ func (c *checker) checkHint(p *playlist) {
 	s := p.last()
 	inLastSegment := n.Number == s.number && int(n.Part) == len(s.parts) && !s.complete()
 	startsNextSegment := n.Number == s.number+1 && n.Part == 0
-	if !ok || n.Sort != m3u8.PartFile || n.Rendition != c.rendition || !inLastSegment && !startsNextSegment {
+	isOwnPart := ok && n.Sort == m3u8.PartFile && n.Rendition == c.rendition
+	isNext := inLastSegment || startsNextSegment
+	if !isOwnPart || !isNext {
 		c.recordViolation(ruleHint, "", "%q after segment %d with %d parts", p.hint, s.number, len(s.parts))
 	}
 }

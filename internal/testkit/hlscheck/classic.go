@@ -123,30 +123,15 @@ func (c *classicFollower) compareWith(f, main *follower) {
 		}
 		commonCount++
 		first := byURI[names[0].String()]
-		// Build the expected classic segment by joining its low-latency segments.
-		want := first.segment
-		for _, n := range names[1:] {
-			next := byURI[n.String()]
-			want.duration, want.gap = want.duration+next.duration, want.gap && next.gap
-		}
-		if (want.duration - s.duration).Abs() < time.Duration(len(names))*time.Microsecond {
-			want.duration = s.duration // each duration was truncated to microseconds
-		}
-		want.number, want.uri, want.parts = s.number, s.uri, nil
-		// The classic playlist omits a discontinuity if the media continues across it.
-		want.discontinuity, want.discSeq = want.discontinuity && s.discontinuity, min(want.discSeq, s.discSeq)
+		want := expectedClassicSegment(&s, names, byURI)
 		if !s.equal(&want) {
 			c.recordViolation(ruleClassic, segmentLabel(&s), "got %v, but %s lists %v", &s, f.file, &want)
 		}
 		if c.independent[s.number] && !s.gap && !first.startsWithKeyframe() {
 			c.recordViolation(ruleClassic, segmentLabel(&s), "is declared independent, but does not start with a keyframe")
 		}
-		// A segment may start without a keyframe only after a discontinuity or a stall, or if the
-		// previous segment had the maximum length or did not start with a keyframe either.
-		if previous, ok := c.segments[s.number-1]; ok && !f.opts.AllowStalls && !s.discontinuity && !first.startsWithKeyframe() {
-			if names := previous.split(); len(names) < live.MaxGroupSegments && byURI[names[0].String()].startsWithKeyframe() {
-				c.recordViolation(ruleClassic, segmentLabel(&s), "does not start with a keyframe")
-			}
+		if !f.opts.AllowStalls && !first.startsWithKeyframe() && c.needsKeyframe(&s, byURI) {
+			c.recordViolation(ruleClassic, segmentLabel(&s), "does not start with a keyframe")
 		}
 	}
 	// The playlists must share a segment once there is enough media for two classic segments. If
@@ -157,6 +142,37 @@ func (c *classicFollower) compareWith(f, main *follower) {
 	if n := len(f.fetcher.segments); commonCount == 0 && n >= 2*longest {
 		c.recordViolation(ruleClassic, "", "lists none of the %d segments of %s", n, f.file)
 	}
+}
+
+// expectedClassicSegment returns what the classic segment s should be, by joining the named
+// low-latency segments. All of them must be in byURI.
+func expectedClassicSegment(s *segment, names []m3u8.Name, byURI map[string]*fetchedSegment) segment {
+	want := byURI[names[0].String()].segment
+	for _, n := range names[1:] {
+		next := byURI[n.String()]
+		want.duration += next.duration
+		want.gap = want.gap && next.gap
+	}
+	if (want.duration - s.duration).Abs() < time.Duration(len(names))*time.Microsecond {
+		want.duration = s.duration // each duration was truncated to microseconds
+	}
+	want.number, want.uri, want.parts = s.number, s.uri, nil
+	// The classic playlist omits a discontinuity if the media continues across it.
+	want.discontinuity = want.discontinuity && s.discontinuity
+	want.discSeq = min(want.discSeq, s.discSeq)
+	return want
+}
+
+// needsKeyframe reports whether a classic segment must start with a keyframe, unless the stream has
+// stalled. It need not after a discontinuity, or if the previous segment had the maximum length or did
+// not start with a keyframe either.
+func (c *classicFollower) needsKeyframe(s *segment, byURI map[string]*fetchedSegment) bool {
+	previous, ok := c.segments[s.number-1]
+	if !ok || s.discontinuity {
+		return false
+	}
+	names := previous.split()
+	return len(names) < live.MaxGroupSegments && byURI[names[0].String()].startsWithKeyframe()
 }
 
 // split returns the names of the low-latency segments that make up a classic segment.

@@ -75,61 +75,78 @@ func (sess *session) checkRenditionReports(f *follower) {
 		if i < 0 || len(sess.followers[i].seen) == 0 {
 			continue
 		}
-		seen := sess.followers[i].seen
-		if r.part < 0 {
-			// A report without a part number names the last complete segment. It remains valid
-			// while the next segment is incomplete.
-			if n := slices.IndexFunc(seen, func(s partSighting) bool { return s.segment > r.segment+1 }); n >= 0 {
-				if late := r.at.Sub(seen[n].at); late > r.partTarget+sess.opts.Tolerance && !sess.opts.AllowStalls {
-					sess.rec.recordViolation(ruleReport, r.uri, "segment %d was complete %v before the report", r.segment+1, late)
-				}
-			}
-			// The stream may have gained up to a segment a second since the last sighting.
-			last := seen[len(seen)-1]
-			unseen := uint64(max(0, r.at.Sub(last.at)/time.Second))
-			if r.segment > last.segment+1+unseen {
-				sess.rec.recordViolation(ruleReport, r.uri, "segment %d never existed; the last was %d", r.segment, last.segment)
-			}
-			continue
-		}
-		// seen[n] is the first part at or after the reported one that the other rendition's
-		// follower saw.
-		n := sort.Search(len(seen), func(n int) bool {
-			return seen[n].segment > r.segment || seen[n].segment == r.segment && seen[n].part >= r.part
-		})
-		where := fmt.Sprintf("%s in %s: segment %d part %d", r.uri, f.file, r.segment, r.part)
-		switch {
-		// The reported part was seen. It must not have been reported before it was listed.
-		case n < len(seen) && seen[n].segment == r.segment && seen[n].part == r.part:
-			if early := seen[n].at.Sub(r.at); early > sess.opts.Tolerance {
-				sess.rec.recordViolation(ruleReport, where, "reported %v before it was listed", early)
-			}
-		case n == len(seen): // the reported part is newer than all that were seen
-			last := seen[n-1]
-			// The stream continues after the other follower has stopped, by up to a segment a
-			// second.
-			unseen := uint64(max(0, r.at.Sub(last.at)/time.Second))
-			if r.segment > last.segment+1+unseen || last.at.Sub(r.at) > sess.opts.Tolerance {
-				sess.rec.recordViolation(ruleReport, where, "the part never existed; the last was segment %d part %d",
-					last.segment, last.part)
-			}
-			continue
-		// The reported part falls between two parts that were seen.
-		case n > 0:
-			// After a pause, a burst of parts can leave the playlist before they are seen.
-			if parts, known := sess.followers[i].parts[r.segment]; known && r.part >= parts {
-				sess.rec.recordViolation(ruleReport, where, "there are only %d parts", parts)
-			}
-			continue
-		}
-		// A report may be one playlist version old, so it is outdated only if the following part had
-		// been listed for longer than a part's target duration.
-		if n+1 < len(seen) {
-			if late := r.at.Sub(seen[n+1].at); late > r.partTarget+sess.opts.Tolerance && !sess.opts.AllowStalls {
-				sess.rec.recordViolation(ruleReport, where, "the next part was listed %v before the report", late)
-			}
+		other := sess.followers[i]
+		if r.part == noPart {
+			sess.checkSegmentReport(r, other)
+		} else {
+			sess.checkPartReport(r, f, other)
 		}
 	}
+}
+
+// checkSegmentReport checks a report without a part number against the follower of the reported
+// rendition. Such a report names the last complete segment. It remains valid while the next segment
+// is incomplete.
+func (sess *session) checkSegmentReport(r receivedReport, other *follower) {
+	seen := other.seen
+	// The next segment was complete once a part of a later segment was listed.
+	if n := slices.IndexFunc(seen, func(s partSighting) bool { return s.segment > r.segment+1 }); n >= 0 {
+		if late := r.at.Sub(seen[n].at); sess.isOutdated(r, late) {
+			sess.rec.recordViolation(ruleReport, r.uri, "segment %d was complete %v before the report", r.segment+1, late)
+		}
+	}
+	last := seen[len(seen)-1]
+	if r.segment > last.newestPossibleSegment(r.at) {
+		sess.rec.recordViolation(ruleReport, r.uri, "segment %d never existed; the last was %d", r.segment, last.segment)
+	}
+}
+
+// checkPartReport checks a report that f received against the follower of the reported rendition.
+func (sess *session) checkPartReport(r receivedReport, f, other *follower) {
+	seen := other.seen
+	// seen[n] is the first sighting at or after the reported part.
+	n := sort.Search(len(seen), func(n int) bool {
+		return seen[n].segment > r.segment || seen[n].segment == r.segment && seen[n].part >= r.part
+	})
+	where := fmt.Sprintf("%s in %s: segment %d part %d", r.uri, f.file, r.segment, r.part)
+	switch {
+	case n == len(seen): // the reported part is newer than all that were seen
+		last := seen[n-1]
+		if r.segment > last.newestPossibleSegment(r.at) || last.at.Sub(r.at) > sess.opts.Tolerance {
+			sess.rec.recordViolation(ruleReport, where, "the part never existed; the last was segment %d part %d",
+				last.segment, last.part)
+		}
+		return
+	case seen[n].segment == r.segment && seen[n].part == r.part: // it was seen
+		if early := seen[n].at.Sub(r.at); early > sess.opts.Tolerance {
+			sess.rec.recordViolation(ruleReport, where, "reported %v before it was listed", early)
+		}
+	case n > 0: // it falls between two parts that were seen
+		// After a pause, a burst of parts can leave the playlist before they are seen.
+		if parts, known := other.parts[r.segment]; known && r.part >= parts {
+			sess.rec.recordViolation(ruleReport, where, "there are only %d parts", parts)
+		}
+		return
+	}
+	if n+1 < len(seen) {
+		if late := r.at.Sub(seen[n+1].at); sess.isOutdated(r, late) {
+			sess.rec.recordViolation(ruleReport, where, "the next part was listed %v before the report", late)
+		}
+	}
+}
+
+// isOutdated reports whether a report is too old, given how long something newer had been listed. A
+// report may be one playlist version old, so it may be late by a part's target duration.
+func (sess *session) isOutdated(r receivedReport, late time.Duration) bool {
+	return late > r.partTarget+sess.opts.Tolerance && !sess.opts.AllowStalls
+}
+
+// newestPossibleSegment returns the highest segment number that can exist at a time, if s is a
+// follower's last sighting. The stream continues after the follower has stopped, by up to a segment
+// a second.
+func (s partSighting) newestPossibleSegment(at time.Time) uint64 {
+	unseen := uint64(max(0, at.Sub(s.at)/time.Second))
+	return s.segment + 1 + unseen
 }
 
 // checkAudioRendition checks that the audio-only rendition has the main rendition's audio chunks
@@ -194,18 +211,23 @@ func (sess *session) checkVariants(ctx context.Context) {
 		sess.checkVariant(v, sess.followers[n])
 	}
 	if init := sess.followers[0].lastInit(); init != nil {
-		hasVideoAndAudio := init.video() != nil && len(init.tracks) > 1
-		// A stream with video and audio must have exactly one audio-only variant, and any other none.
-		audioOnly := 0
-		for i := 1; i < len(current); i++ {
-			if !current[i].hasVideo() {
-				audioOnly++
-			}
+		sess.checkAudioOnlyCount(current, init)
+	}
+}
+
+// checkAudioOnlyCount checks the variants after the main one, whose init segment is given. A stream
+// with video and audio must have exactly one audio-only variant, and any other stream none.
+func (sess *session) checkAudioOnlyCount(variants []variant, init *initSegment) {
+	hasVideoAndAudio := init.video() != nil && len(init.tracks) > 1
+	audioOnly := 0
+	for i := 1; i < len(variants); i++ {
+		if !variants[i].hasVideo() {
+			audioOnly++
 		}
-		if audioOnly > 1 || hasVideoAndAudio != (audioOnly == 1) {
-			sess.rec.recordViolation(ruleMaster, fileName(sess.masterURL),
-				"%d additional audio-only variants, video and audio: %v", audioOnly, hasVideoAndAudio)
-		}
+	}
+	if audioOnly > 1 || hasVideoAndAudio != (audioOnly == 1) {
+		sess.rec.recordViolation(ruleMaster, fileName(sess.masterURL),
+			"%d additional audio-only variants, video and audio: %v", audioOnly, hasVideoAndAudio)
 	}
 }
 
@@ -221,7 +243,8 @@ func (sess *session) checkVariant(v *variant, f *follower) {
 	for _, r := range f.fetcher.rates {
 		// Skip short segments, where a single keyframe looks like a peak. The 0.1% margin covers
 		// the rounding of EXTINF and BANDWIDTH.
-		if peak := float64(r.bytes) * 8 / r.duration.Seconds(); r.duration >= time.Second && peak > float64(v.bandwidth)*1.001 {
+		peak := float64(r.bytes) * 8 / r.duration.Seconds()
+		if r.duration >= time.Second && peak > float64(v.bandwidth)*1.001 {
 			sess.rec.recordViolation(ruleMaster, v.uri, "BANDWIDTH is %d, but a segment has %.0f bit/s", v.bandwidth, peak)
 		}
 	}
@@ -252,18 +275,7 @@ func (sess *session) checkImmutable(ctx context.Context) {
 		if f.latest == nil {
 			continue
 		}
-		refetch := map[string]bool{}
-		for i := max(0, len(f.latest.segments)-4); i < len(f.latest.segments); i++ {
-			s := &f.latest.segments[i]
-			refetch[s.init] = true
-			if s.complete() && !s.gap {
-				refetch[s.uri] = true
-			}
-			for n := range s.parts {
-				refetch[s.parts[n].uri] = true
-			}
-		}
-		for uri := range refetch {
+		for uri := range f.latest.filesOfLastSegments(4) {
 			u, err := resolve(f.url, uri)
 			if err != nil {
 				continue
@@ -276,4 +288,20 @@ func (sess *session) checkImmutable(ctx context.Context) {
 			}
 		}
 	}
+}
+
+// filesOfLastSegments returns the URIs of the last count segments, their parts and their init segments.
+func (p *playlist) filesOfLastSegments(count int) map[string]bool {
+	uris := map[string]bool{}
+	for i := max(0, len(p.segments)-count); i < len(p.segments); i++ {
+		s := &p.segments[i]
+		uris[s.init] = true
+		if s.complete() && !s.gap {
+			uris[s.uri] = true
+		}
+		for n := range s.parts {
+			uris[s.parts[n].uri] = true
+		}
+	}
+	return uris
 }

@@ -59,7 +59,8 @@ func (f *fetcher) fetchNew(ctx context.Context, v playlistVersion) {
 		if !f.started || s.number < f.segment {
 			continue
 		}
-		missedParts := s.number > f.segment || s.complete() && len(s.parts) == 0 && !s.gap
+		partsAreUnlisted := s.complete() && len(s.parts) == 0 && !s.gap
+		missedParts := s.number > f.segment || partsAreUnlisted
 		if f.pauses && missedParts {
 			// A resuming encoder can send a burst that is longer than the playlist's window of
 			// parts. Resynchronize at the next part.
@@ -219,14 +220,7 @@ func (f *fetcher) checkChunks(init *initSegment, chunks []chunk, s *segment, n i
 	hasKeyframe, independent := false, false
 	for i := range chunks {
 		c := &chunks[i]
-		if expectedDTS, ok := f.nextDTS[c.track]; ok && expectedDTS != c.dts {
-			f.checker.recordViolation(ruleTime, where, "track %d continues at %d, want %d", c.track, c.dts, expectedDTS)
-		}
-		if c.audioGaps > 0 {
-			f.checker.recordViolation(ruleTime, where,
-				"%d audio frames from %d on hide a gap or an overlap in their durations", c.audioGaps, c.dts)
-		}
-		f.nextDTS[c.track] = c.dts + c.duration
+		f.checkContinuity(c, where)
 		if c.video {
 			video += c.length()
 			videoEnd = ticks(c.dts+c.duration, c.timescale)
@@ -261,15 +255,25 @@ func (f *fetcher) checkChunks(init *initSegment, chunks []chunk, s *segment, n i
 	}
 }
 
+// checkContinuity checks that a chunk starts where its track's previous chunk ended, and has no gaps.
+func (f *fetcher) checkContinuity(c *chunk, where string) {
+	if expectedDTS, ok := f.nextDTS[c.track]; ok && expectedDTS != c.dts {
+		f.checker.recordViolation(ruleTime, where, "track %d continues at %d, want %d", c.track, c.dts, expectedDTS)
+	}
+	if c.audioGaps > 0 {
+		f.checker.recordViolation(ruleTime, where,
+			"%d audio frames from %d on hide a gap or an overlap in their durations", c.audioGaps, c.dts)
+	}
+	f.nextDTS[c.track] = c.dts + c.duration
+}
+
 // endSegment fetches a complete segment and checks that it equals its parts, or that a gap has no
 // media. It also tests range requests once, and that parts stay available after they have left the
 // playlist.
 func (f *fetcher) endSegment(ctx context.Context, s *segment, p *playlist) {
 	if s.gap {
-		if u, err := resolve(f.base, s.uri); err == nil {
-			if res, err := f.client.get(ctx, u, false); err == nil && res.status == http.StatusOK {
-				f.checker.recordViolation(ruleFetch, s.uri, "a gap has media")
-			}
+		if status, ok := f.statusOf(ctx, s.uri); ok && status == http.StatusOK {
+			f.checker.recordViolation(ruleFetch, s.uri, "a gap has media")
 		}
 		f.resetTimeline()
 		return
@@ -292,20 +296,38 @@ func (f *fetcher) endSegment(ctx context.Context, s *segment, p *playlist) {
 	}
 	f.segments = append(f.segments, fetchedSegment{*s, f.chunks})
 	f.rates = append(f.rates, segmentRate{len(res.body), s.duration})
-	// A part must remain for three target durations after its tag is removed (the draft, section
-	// 6.2.2). Test this on the newest segment without parts, because its part tags were removed
-	// most recently.
+	f.checkUnlistedPart(ctx, p)
+}
+
+// checkUnlistedPart checks that a part is still available after its tag was removed. It must remain
+// for three target durations (draft-pantos-hls-rfc8216bis, section 6.2.2). The test uses the newest
+// segment without parts, because its part tags were removed most recently.
+func (f *fetcher) checkUnlistedPart(ctx context.Context, p *playlist) {
+	firstFetched := f.segments[0].number
 	for i := len(p.segments) - 1; i >= 0; i-- {
-		if old := &p.segments[i]; len(old.parts) == 0 && !old.gap && old.number >= f.segments[0].number {
-			part := firstPart(old.uri)
-			if u, err := resolve(f.base, part); err == nil {
-				if res, err := f.client.get(ctx, u, false); err == nil && res.status != http.StatusOK {
-					f.checker.recordViolation(ruleFetch, part, "status %d, too soon after it was listed", res.status)
-				}
-			}
-			break
+		old := &p.segments[i]
+		if len(old.parts) > 0 || old.gap || old.number < firstFetched {
+			continue
 		}
+		part := firstPart(old.uri)
+		if status, ok := f.statusOf(ctx, part); ok && status != http.StatusOK {
+			f.checker.recordViolation(ruleFetch, part, "status %d, too soon after it was listed", status)
+		}
+		return
 	}
+}
+
+// statusOf requests a file and returns the HTTP status. ok is false if there was no response.
+func (f *fetcher) statusOf(ctx context.Context, uri string) (status int, ok bool) {
+	u, err := resolve(f.base, uri)
+	if err != nil {
+		return 0, false
+	}
+	res, err := f.client.get(ctx, u, false)
+	if err != nil {
+		return 0, false
+	}
+	return res.status, true
 }
 
 // firstPart is the name of a segment's first part.

@@ -46,38 +46,46 @@ func parseInit(data []byte) (*initSegment, error) {
 	}
 	i := &initSegment{brands: append([]string{f.Ftyp.MajorBrand()}, f.Ftyp.CompatibleBrands()...), tracks: map[uint32]track{}}
 	for _, trak := range f.Moov.Traks {
-		id := trak.Tkhd.TrackID
-		t := track{timescale: trak.Mdia.Mdhd.Timescale}
-		t.trex, _ = f.Moov.Mvex.GetTrex(id)
-		if t.trex == nil || t.timescale == 0 {
-			return nil, fmt.Errorf("track %d has no trex or no timescale", id)
+		t, err := parseTrack(trak, f.Moov.Mvex)
+		if err != nil {
+			return nil, err
 		}
-		stsd := trak.Mdia.Minf.Stbl.Stsd
-		switch trak.Mdia.Hdlr.HandlerType {
-		case "vide":
-			t.video = true
-			if x := stsd.AvcX; x != nil && x.AvcC != nil {
-				c := x.AvcC
-				t.avc = true
-				t.codec = fmt.Sprintf("avc1.%02x%02x%02x", c.AVCProfileIndication, c.ProfileCompatibility, c.AVCLevelIndication)
-				// RESOLUTION is the display size, which differs from the coded size if pixels are
-				// not square. The header has it in 16.16 fixed point.
-				t.width, t.height = int(trak.Tkhd.Width>>16), int(trak.Tkhd.Height>>16)
-			}
-		case "soun":
-			t.frameTicks = audioFrameTicks(stsd)
-			if stsd.Mp4a != nil {
-				t.codec = "mp4a.40." // the object type is not checked
-			}
-		default:
-			return nil, fmt.Errorf("track %d is of kind %q", id, trak.Mdia.Hdlr.HandlerType)
-		}
-		i.tracks[id] = t
+		i.tracks[trak.Tkhd.TrackID] = t
 	}
 	if len(i.tracks) == 0 {
 		return nil, errors.New("no track")
 	}
 	return i, nil
+}
+
+func parseTrack(trak *mp4.TrakBox, mvex *mp4.MvexBox) (track, error) {
+	id := trak.Tkhd.TrackID
+	t := track{timescale: trak.Mdia.Mdhd.Timescale}
+	t.trex, _ = mvex.GetTrex(id)
+	if t.trex == nil || t.timescale == 0 {
+		return t, fmt.Errorf("track %d has no trex or no timescale", id)
+	}
+	stsd := trak.Mdia.Minf.Stbl.Stsd
+	switch trak.Mdia.Hdlr.HandlerType {
+	case "vide":
+		t.video = true
+		if x := stsd.AvcX; x != nil && x.AvcC != nil {
+			c := x.AvcC
+			t.avc = true
+			t.codec = fmt.Sprintf("avc1.%02x%02x%02x", c.AVCProfileIndication, c.ProfileCompatibility, c.AVCLevelIndication)
+			// RESOLUTION is the display size, which differs from the coded size if pixels are
+			// not square. The header has it in 16.16 fixed point.
+			t.width, t.height = int(trak.Tkhd.Width>>16), int(trak.Tkhd.Height>>16)
+		}
+	case "soun":
+		t.frameTicks = audioFrameTicks(stsd)
+		if stsd.Mp4a != nil {
+			t.codec = "mp4a.40." // the object type is not checked
+		}
+	default:
+		return t, fmt.Errorf("track %d is of kind %q", id, trak.Mdia.Hdlr.HandlerType)
+	}
+	return t, nil
 }
 
 // chunk is one moof+mdat.
@@ -165,23 +173,34 @@ func parseChunk(init *initSegment, f *mp4.Fragment) (c chunk, err error) {
 			}
 			continue
 		}
-		key, recovery := !mp4.DecodeSampleFlags(s.Flags).SampleIsNonSync, false
-		if t.avc {
-			idr := false
-			if idr, recovery, err = scanAccessUnit(s.Data); err != nil {
-				return c, fmt.Errorf("sample %d: %w", i, err)
-			}
-			// An IDR picture must be a sync sample, and a sync sample must be an IDR picture or a
-			// recovery point.
-			if idr && !key || key && !idr && !recovery {
-				return c, fmt.Errorf("sample %d: IDR picture %v, recovery point %v, sync sample %v", i, idr, recovery, key)
-			}
-			key = idr // in H.264, a recovery point is independent, but no keyframe
+		key, recovery, err := classifyVideoSample(s, t.avc)
+		if err != nil {
+			return c, fmt.Errorf("sample %d: %w", i, err)
 		}
 		c.key = c.key || key
 		c.independent = c.independent || key || recovery
 	}
 	return c, nil
+}
+
+// classifyVideoSample reports whether a sample is a keyframe, and whether it is a recovery point. In
+// H.264, a recovery point is independent, but only an IDR picture is a keyframe. For other codecs,
+// the sample's sync flag is trusted.
+func classifyVideoSample(s *mp4.FullSample, isH264 bool) (key, recovery bool, err error) {
+	isSync := !mp4.DecodeSampleFlags(s.Flags).SampleIsNonSync
+	if !isH264 {
+		return isSync, false, nil
+	}
+	idr, recovery, err := scanAccessUnit(s.Data)
+	if err != nil {
+		return false, false, err
+	}
+	lacksSyncFlag := idr && !isSync
+	hasWrongSyncFlag := isSync && !idr && !recovery
+	if lacksSyncFlag || hasWrongSyncFlag {
+		return false, false, fmt.Errorf("IDR picture %v, recovery point %v, sync sample %v", idr, recovery, isSync)
+	}
+	return idr, recovery, nil
 }
 
 // scanAccessUnit looks for an IDR picture and for a recovery point SEI in H.264 NAL units with

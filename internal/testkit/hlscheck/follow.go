@@ -79,18 +79,8 @@ func (sess *session) run(ctx context.Context) error {
 	if sess.variants, err = sess.loadMaster(ctx, sess.masterURL); err != nil {
 		return err
 	}
-	for _, v := range sess.variants {
-		u, err := resolve(sess.masterURL, v.uri)
-		if err != nil {
-			return fmt.Errorf("variant %q: %w", v.uri, err)
-		}
-		f := newFollower(sess.rec, sess.opts, sess.client, u)
-		for _, o := range sess.variants {
-			if o.uri != v.uri {
-				f.otherURIs = append(f.otherURIs, o.uri)
-			}
-		}
-		sess.followers = append(sess.followers, f)
+	if err := sess.addFollowers(); err != nil {
+		return err
 	}
 	deadline := time.Now().Add(sess.opts.Duration)
 	ctx, cancel := context.WithCancel(ctx)
@@ -127,6 +117,24 @@ func (sess *session) run(ctx context.Context) error {
 		return err
 	}
 	sess.crossChecks(ctx)
+	return nil
+}
+
+// addFollowers creates a follower for each variant, in the same order.
+func (sess *session) addFollowers() error {
+	for _, v := range sess.variants {
+		u, err := resolve(sess.masterURL, v.uri)
+		if err != nil {
+			return fmt.Errorf("variant %q: %w", v.uri, err)
+		}
+		f := newFollower(sess.rec, sess.opts, sess.client, u)
+		for _, o := range sess.variants {
+			if o.uri != v.uri {
+				f.otherURIs = append(f.otherURIs, o.uri)
+			}
+		}
+		sess.followers = append(sess.followers, f)
+	}
 	return nil
 }
 

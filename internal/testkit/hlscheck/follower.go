@@ -198,16 +198,21 @@ func (f *follower) awaitNext(ctx context.Context, deadline time.Time) (*playlist
 			f.recordViolation(ruleBlocking, query, "the response does not list the requested segment or part")
 			f.backOff(ctx)
 		}
-		if took := res.elapsed(); !p.ended {
-			f.delays = append(f.delays, took)
-			if took > p.partTarget+f.opts.Tolerance && !f.opts.AllowStalls {
-				f.recordViolation(ruleLate, query, "the response took %v; the part target is %v", took, p.partTarget)
-			}
+		if !p.ended {
+			f.checkDelay(query, res.elapsed(), p.partTarget)
 		}
 		if skip {
 			f.checkDelta(ctx, query[:len(query)-len("&_HLS_skip=YES")], p)
 		}
 		return p, res, nil
+	}
+}
+
+// checkDelay records how long a blocking reload took. It should not take longer than one part.
+func (f *follower) checkDelay(query string, took, partTarget time.Duration) {
+	f.delays = append(f.delays, took)
+	if took > partTarget+f.opts.Tolerance && !f.opts.AllowStalls {
+		f.recordViolation(ruleLate, query, "the response took %v; the part target is %v", took, partTarget)
 	}
 }
 
@@ -318,13 +323,7 @@ func (f *follower) accept(p *playlist, res *response) {
 			f.parts[s.number] = len(s.parts)
 		}
 		for n := range s.parts {
-			// Record each part once, when it first appears.
-			isNew := true
-			if len(f.seen) > 0 {
-				last := f.seen[len(f.seen)-1]
-				isNew = last.segment < s.number || last.segment == s.number && last.part < n
-			}
-			if isNew {
+			if f.isNewPart(s.number, n) {
 				f.seen = append(f.seen, partSighting{s.number, n, res.answered})
 			}
 		}
@@ -333,6 +332,15 @@ func (f *follower) accept(p *playlist, res *response) {
 		f.reported = append(f.reported, receivedReport{r, res.answered, p.partTarget})
 	}
 	f.checkReportList(p)
+}
+
+// isNewPart reports whether a part comes after all that were seen.
+func (f *follower) isNewPart(segment uint64, part int) bool {
+	if len(f.seen) == 0 {
+		return true
+	}
+	last := f.seen[len(f.seen)-1]
+	return last.segment < segment || last.segment == segment && last.part < part
 }
 
 // checkReportList checks that there is one rendition report for each other rendition.
@@ -347,9 +355,10 @@ func (f *follower) checkReportList(p *playlist) {
 			f.recordViolation(ruleReport, r.uri, "the URI is not another rendition of the stream")
 		}
 	}
+	// At the start of a stream, the other rendition may have nothing to report yet.
+	mustReport := len(p.segments) > 2 && !f.opts.AllowTrackChanges
 	for _, o := range f.otherURIs {
-		// At the start of a stream, the other rendition may have nothing to report yet.
-		if n := count[o]; n > 1 || n == 0 && len(p.segments) > 2 && !f.opts.AllowTrackChanges {
+		if n := count[o]; n > 1 || n == 0 && mustReport {
 			f.recordViolation(ruleReport, o, "%d reports at segment %d", n, p.last().number)
 		}
 	}

@@ -59,17 +59,29 @@ func (sess *session) probe(ctx context.Context) error {
 		if res.elapsed() > sess.opts.Tolerance {
 			sess.rec.recordViolation(ruleErrors, where, "the response took %v", res.elapsed())
 		}
-		switch {
-		case t.method == "POST" && res.header.Get("Allow") == "":
+		sess.checkMethodResponse(t.method, where, res)
+	}
+	return sess.probeRollOver(ctx, u, p)
+}
+
+// checkMethodResponse checks the headers of a response to a method other than GET.
+func (sess *session) checkMethodResponse(method, where string, res *response) {
+	switch method {
+	case "POST":
+		if res.header.Get("Allow") == "" {
 			sess.rec.recordViolation(ruleErrors, where, "no Allow header")
-		case t.method == "HEAD" && (len(res.body) > 0 || res.header.Get("Content-Length") == ""):
+		}
+	case "HEAD":
+		if len(res.body) > 0 || res.header.Get("Content-Length") == "" {
 			sess.rec.recordViolation(ruleErrors, where, "the HEAD response has a body or lacks Content-Length")
-		case t.method == "OPTIONS" && (res.header.Get("Access-Control-Allow-Origin") != "*" ||
-			!strings.Contains(res.header.Get("Access-Control-Allow-Headers"), "Range")):
+		}
+	case "OPTIONS":
+		allowsAnyOrigin := res.header.Get("Access-Control-Allow-Origin") == "*"
+		allowsRange := strings.Contains(res.header.Get("Access-Control-Allow-Headers"), "Range")
+		if !allowsAnyOrigin || !allowsRange {
 			sess.rec.recordViolation(ruleErrors, where, "CORS does not allow range requests")
 		}
 	}
-	return sess.probeRollOver(ctx, u, p)
 }
 
 // probeRollOver checks that a blocking request for a part beyond the end of a complete segment is

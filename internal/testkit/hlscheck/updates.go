@@ -1,6 +1,9 @@
 package hlscheck
 
-import "time"
+import (
+	"slices"
+	"time"
+)
 
 // checkUpdate checks what changed from one version of a playlist to the next.
 func (c *checker) checkUpdate(before, after *playlist) {
@@ -15,6 +18,20 @@ func (c *checker) checkUpdate(before, after *playlist) {
 		c.recordViolation(ruleBackwards, "the end",
 			"the playlist ended with segment %d part %d, then with segment %d part %d", oldSegment, oldPart, newSegment, newPart)
 	}
+	c.checkSameSettings(before, after)
+	if after.sequence > before.sequence && !after.ended {
+		c.checkRemainingLength(after)
+	}
+	for i := range before.segments {
+		old := &before.segments[i]
+		if current := after.find(old.number); current != nil {
+			c.checkUnchanged(old, current, after)
+		}
+	}
+}
+
+// checkSameSettings checks that the target durations and EXT-X-SERVER-CONTROL are unchanged.
+func (c *checker) checkSameSettings(before, after *playlist) {
 	mayChangeTarget := c.classic && (before.hasMergedSegments() || after.hasMergedSegments())
 	if before.targetSeconds != after.targetSeconds && !mayChangeTarget || before.partTarget != after.partTarget {
 		c.recordViolation(ruleTarget, "", "the targets went from %d and %v to %d and %v",
@@ -24,20 +41,17 @@ func (c *checker) checkUpdate(before, after *playlist) {
 	if holdBackChanged || before.skipUntil != after.skipUntil || before.canBlock != after.canBlock {
 		c.recordViolation(ruleControl, "", "EXT-X-SERVER-CONTROL changed")
 	}
-	// A live playlist must still last three target durations after segments were removed from it.
-	if after.sequence > before.sequence && !after.ended {
-		var length time.Duration
-		for i := range after.segments {
-			length += after.segments[i].length()
-		}
-		if length < 3*targetDuration {
-			c.recordViolation(ruleWindow, "", "segments were removed, and %v is left", length)
-		}
+}
+
+// checkRemainingLength checks a live playlist from which segments were removed. It must still last
+// three target durations.
+func (c *checker) checkRemainingLength(p *playlist) {
+	var length time.Duration
+	for i := range p.segments {
+		length += p.segments[i].length()
 	}
-	for i := range before.segments {
-		if s, t := &before.segments[i], after.find(before.segments[i].number); t != nil {
-			c.checkUnchanged(s, t, after)
-		}
+	if length < 3*targetDuration {
+		c.recordViolation(ruleWindow, "", "segments were removed, and %v is left", length)
 	}
 }
 
@@ -93,9 +107,10 @@ func (p *playlist) next() (segment uint64, part int) {
 // equal reports whether a merged delta update matches the full playlist. It ignores rendition
 // reports, which depend on when each playlist was written.
 func (p *playlist) equal(o *playlist) bool {
-	if p.sequence != o.sequence || p.discontinuities != o.discontinuities || p.hint != o.hint || p.ended != o.ended ||
-		p.version != o.version || p.targetSeconds != o.targetSeconds || p.partTarget != o.partTarget || p.partHoldBack != o.partHoldBack ||
-		len(p.segments) != len(o.segments) {
+	sameStart := p.sequence == o.sequence && p.discontinuities == o.discontinuities
+	sameEnd := p.hint == o.hint && p.ended == o.ended
+	sameTiming := p.targetSeconds == o.targetSeconds && p.partTarget == o.partTarget && p.partHoldBack == o.partHoldBack
+	if p.version != o.version || !sameStart || !sameEnd || !sameTiming || len(p.segments) != len(o.segments) {
 		return false
 	}
 	for i := range p.segments {
@@ -107,14 +122,8 @@ func (p *playlist) equal(o *playlist) bool {
 }
 
 func (s *segment) equal(o *segment) bool {
-	if s.number != o.number || s.discontinuity != o.discontinuity || s.discSeq != o.discSeq || s.init != o.init || !s.date.Equal(o.date) ||
-		s.gap != o.gap || s.duration != o.duration || s.uri != o.uri || len(s.parts) != len(o.parts) {
-		return false
-	}
-	for n := range s.parts {
-		if s.parts[n] != o.parts[n] {
-			return false
-		}
-	}
-	return true
+	samePosition := s.number == o.number && s.discontinuity == o.discontinuity && s.discSeq == o.discSeq
+	sameTime := s.date.Equal(o.date) && s.duration == o.duration
+	sameFiles := s.init == o.init && s.uri == o.uri && s.gap == o.gap
+	return samePosition && sameTime && sameFiles && slices.Equal(s.parts, o.parts)
 }

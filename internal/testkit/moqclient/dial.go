@@ -33,23 +33,32 @@ func (c *Client) dialWebTransport(ctx context.Context, url string) (*http.Respon
 			_, _ = stream.Write(b)
 		}
 	}
-	go func() {
-		for {
-			stream, err := session.AcceptUniStream(context.Background())
-			if err != nil {
-				c.setCloseReason(err)
-				return
-			}
-			go func() {
-				// Record the stream's data until it ends.
-				for n, buf := 0, make([]byte, 4096); err == nil; {
-					n, err = stream.Read(buf)
-					c.record(uint64(stream.StreamID()), buf[:n])
-				}
-			}()
-		}
-	}()
+	go c.acceptStreams(session)
 	return res, nil
+}
+
+// acceptStreams records the server's unidirectional streams until the session ends.
+func (c *Client) acceptStreams(session *webtransport.Session) {
+	for {
+		stream, err := session.AcceptUniStream(context.Background())
+		if err != nil {
+			c.setCloseReason(err)
+			return
+		}
+		go c.recordStream(stream)
+	}
+}
+
+// recordStream records a stream's data until it ends.
+func (c *Client) recordStream(stream *webtransport.ReceiveStream) {
+	buf := make([]byte, 4096)
+	for {
+		n, err := stream.Read(buf)
+		c.record(uint64(stream.StreamID()), buf[:n])
+		if err != nil {
+			return
+		}
+	}
 }
 
 // dialWebSocket connects with a minimal form of QMux, which carries QUIC's frames over a WebSocket.

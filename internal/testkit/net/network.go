@@ -264,21 +264,26 @@ func (n *Network) send(from *Host, p []byte, now time.Time) {
 		return
 	}
 	if multicast {
-		for _, h := range n.hosts {
-			// A host that is still being set up is not in byAddr yet, and gets nothing.
-			if h != from && h.nat == nil && n.byAddr[h.ExternalAddr.As4()] == h {
-				n.schedule(from, h, p, now)
-			}
-		}
+		n.scheduleMulticast(from, p, now)
 		return
 	}
 	h := n.byAddr[to]
 	switch {
-	case h == nil || h == from:
+	case h == nil || h == from: // no other host has that address, so the packet is dropped
 	case h.nat != nil && !h.nat.translateIn(p, now):
 		n.refused++
 	default:
 		n.schedule(from, h, p, now)
+	}
+}
+
+// scheduleMulticast schedules p for every other host that is not behind a NAT. The caller must hold mu.
+func (n *Network) scheduleMulticast(from *Host, p []byte, now time.Time) {
+	for _, h := range n.hosts {
+		isSetUp := n.byAddr[h.ExternalAddr.As4()] == h // add enters a host there last
+		if h != from && h.nat == nil && isSetUp {
+			n.schedule(from, h, p, now)
+		}
 	}
 }
 

@@ -62,18 +62,10 @@ func (d *direction) arrivalTimes(now time.Time, size int) (arrivals []time.Time)
 	d.traffic.Bytes += int64(size)
 	at := now
 	if d.rule.Rate > 0 && !d.cut {
-		queue := d.rule.Queue
-		if queue == 0 {
-			queue = defaultQueueDelay
-		}
-		if d.idleAt.Before(now) {
-			d.idleAt = now
-		}
-		if d.idleAt.Sub(now) > queue {
+		if !d.enqueue(now, size) {
 			d.traffic.Lost++
 			return nil
 		}
-		d.idleAt = d.idleAt.Add(time.Duration(int64(size) * 8 * int64(time.Second) / d.rule.Rate))
 		at = d.idleAt
 	}
 	isTooLarge := d.rule.MTU > 0 && size > d.rule.MTU
@@ -90,4 +82,21 @@ func (d *direction) arrivalTimes(now time.Time, size int) (arrivals []time.Time)
 		arrivals = append(arrivals, arrive(duplicateJitter))
 	}
 	return arrivals
+}
+
+// enqueue adds a packet to the queue of a link with a rate limit, which moves idleAt to the time when
+// the packet will have been sent. It returns false if the queue is full.
+func (d *direction) enqueue(now time.Time, size int) bool {
+	maxDelay := d.rule.Queue
+	if maxDelay == 0 {
+		maxDelay = defaultQueueDelay
+	}
+	if d.idleAt.Before(now) {
+		d.idleAt = now
+	}
+	if d.idleAt.Sub(now) > maxDelay {
+		return false
+	}
+	d.idleAt = d.idleAt.Add(time.Duration(int64(size) * 8 * int64(time.Second) / d.rule.Rate))
+	return true
 }

@@ -226,7 +226,9 @@ func (s *Server) apply(x *exchange, h handler) (int, any) {
 	}
 	x.video = s.video(x.PathValue("video"))
 	x.playlist = s.playlist(x.PathValue("playlist"))
-	if x.video == nil && x.PathValue("video") != "" || x.playlist == nil && x.PathValue("playlist") != "" {
+	isUnknownVideo := x.video == nil && x.PathValue("video") != ""
+	isUnknownPlaylist := x.playlist == nil && x.PathValue("playlist") != ""
+	if isUnknownVideo || isUnknownPlaylist {
 		return problem(404, "")
 	}
 	return h(x)
@@ -241,6 +243,7 @@ func (s *Server) grant(x *exchange) (int, any) {
 	s.grants = append(s.grants, time.Now())
 	x.rewind()
 	name := x.PostFormValue("username")
+	hasCredentials := (name == Username || name == Email) && x.PostFormValue("password") == Password
 	code := x.Header.Get("X-Peertube-Otp")
 	switch {
 	case x.PostFormValue("client_id") != "id" || x.PostFormValue("client_secret") != "secret":
@@ -249,7 +252,8 @@ func (s *Server) grant(x *exchange) (int, any) {
 		if x.PostFormValue("refresh_token") != s.state.Refresh || s.state.Blocked {
 			return problem(400, "invalid_grant")
 		}
-	case s.state.SingleSignOn, name != Username && name != Email, x.PostFormValue("password") != Password:
+	// The remaining cases concern a login with a password.
+	case s.state.SingleSignOn || !hasCredentials:
 		return problem(400, "invalid_grant")
 	case s.state.Blocked:
 		return problem(400, "account_blocked")

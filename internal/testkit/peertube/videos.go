@@ -76,13 +76,19 @@ func isLanguage(code string) bool { return len(code) == 2 || code == "pt-PT" }
 
 // valid applies PeerTube's limits on a video's fields. Privacy 5 requires a password.
 func (f *Fields) valid() bool {
-	return hasLength(strings.TrimSpace(f.Name), 3, 120) &&
-		(f.Description == nil || hasLength(*f.Description, 3, 10_000)) &&
-		len(f.Tags) <= 5 && !slices.ContainsFunc(f.Tags, func(tag string) bool { return !hasLength(tag, 2, 30) }) &&
-		(f.Language == "" || isLanguage(f.Language)) &&
-		!slices.ContainsFunc(f.VideoPasswords, func(p string) bool { return !hasLength(p, 2, 100) }) &&
-		f.ChannelID > 0 && f.CommentsPolicy >= 1 && f.CommentsPolicy <= 3 &&
-		(f.Privacy >= 1 && f.Privacy <= 4 || f.Privacy == 5 && len(f.VideoPasswords) > 0)
+	validName := hasLength(strings.TrimSpace(f.Name), 3, 120)
+	validDescription := f.Description == nil || hasLength(*f.Description, 3, 10_000)
+	validTags := len(f.Tags) <= 5 && allHaveLength(f.Tags, 2, 30)
+	validLanguage := f.Language == "" || isLanguage(f.Language)
+	validPasswords := allHaveLength(f.VideoPasswords, 2, 100)
+	validPolicy := f.CommentsPolicy >= 1 && f.CommentsPolicy <= 3
+	validPrivacy := f.Privacy >= 1 && f.Privacy <= 4 || f.Privacy == 5 && len(f.VideoPasswords) > 0
+	return validName && validDescription && validTags && validLanguage && validPasswords && validPolicy && validPrivacy &&
+		f.ChannelID > 0
+}
+
+func allHaveLength(texts []string, least, most int) bool {
+	return !slices.ContainsFunc(texts, func(text string) bool { return !hasLength(text, least, most) })
 }
 
 func (v *Video) reply() object {

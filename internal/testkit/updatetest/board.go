@@ -82,8 +82,7 @@ func (s *Signer) NewBoard(name, version string) *Board {
 		versions: map[string]string{}, cutPower: func() {},
 	}
 	write(s.tb, filepath.Join(root, disk), nil)
-	// 9 remaining boot attempts mark a slot as good, 2 as newly installed, and 0 as bad.
-	b.writeState(stateOffset, bootState{"BOOT_ORDER": "A", "BOOT_A_LEFT": "9", "BOOT_B_LEFT": "0"})
+	b.writeState(stateOffset, bootState{"BOOT_ORDER": "A", "BOOT_A_LEFT": attemptsGood, "BOOT_B_LEFT": attemptsBad})
 	b.writeSlot("A", version)
 	s.tb.Cleanup(func() {
 		b.powerOff()
@@ -215,11 +214,11 @@ func (b *Board) run(ctx context.Context, name string, args ...string) ([]byte, e
 	}
 	switch command {
 	case "rauc status mark-good":
-		return nil, b.mark(b.booted, "9")
+		return nil, b.mark(b.booted, attemptsGood)
 	case "rauc status mark-bad":
-		return nil, b.mark(b.booted, "0")
+		return nil, b.mark(b.booted, attemptsBad)
 	case "rauc status mark-bad other":
-		return nil, b.mark(otherSlot[b.booted], "0")
+		return nil, b.mark(otherSlot[b.booted], attemptsBad)
 	case "busctl get-property de.pengutronix.rauc / de.pengutronix.rauc.Installer Operation":
 		if b.installing.Load() {
 			return []byte(`s "installing"`), nil
@@ -270,17 +269,17 @@ func (b *Board) install(ctx context.Context, w io.Writer, _ string, args ...stri
 }
 
 // serveInstall is the part of an installation that RAUC's service performs. It marks the other slot
-// as bad (0 boot attempts left) while writing it, and then as newly installed (2 attempts left).
+// as bad while writing it, and then as newly installed.
 func (b *Board) serveInstall(version string) error {
 	slot := otherSlot[b.booted]
-	if err := b.mark(slot, "0"); err != nil {
+	if err := b.mark(slot, attemptsBad); err != nil {
 		return err
 	}
 	if err := b.intercept(b.power, "rauc install"); err != nil {
 		return err
 	}
 	b.writeSlot(slot, version)
-	return b.mark(slot, "2")
+	return b.mark(slot, attemptsNew)
 }
 
 func (b *Board) powerOff() {

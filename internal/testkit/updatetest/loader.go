@@ -30,9 +30,15 @@ var (
 )
 
 // bootState is the boot loader's environment. BOOT_ORDER lists the slots to try. BOOT_A_LEFT and
-// BOOT_B_LEFT hold each slot's remaining boot attempts, where 9 marks a slot that is known to be
-// good.
+// BOOT_B_LEFT hold each slot's remaining boot attempts.
 type bootState map[string]string
+
+// Numbers of remaining boot attempts that have a special meaning.
+const (
+	attemptsBad  = "0"
+	attemptsNew  = "2" // newly installed
+	attemptsGood = "9" // known to be good
+)
 
 // DamageBootState makes the boot state unreadable, and optionally its copy too.
 func (b *Board) DamageBootState(andCopy bool) {
@@ -45,17 +51,9 @@ func (b *Board) DamageBootState(andCopy bool) {
 // chooseSlot does what firmware/image/boot/boot.cmd does, and returns the kernel's arguments.
 func (b *Board) chooseSlot() string {
 	b.tb.Helper()
-	state := b.readState(stateOffset)
-	// Save a copy of a valid state, or restore a damaged state from that copy.
-	if !b.NoBootStateCopy && state != nil {
-		b.writeState(copyOffset, state)
-	} else if state == nil && !b.NoBootStateCopy {
-		if state = b.readState(copyOffset); state != nil {
-			b.writeState(stateOffset, state)
-		}
-	}
+	state := b.loadState()
 	if state == nil {
-		state = bootState{"BOOT_ORDER": "A B", "BOOT_A_LEFT": "9", "BOOT_B_LEFT": "9"}
+		state = bootState{"BOOT_ORDER": "A B", "BOOT_A_LEFT": attemptsGood, "BOOT_B_LEFT": attemptsGood}
 	}
 	for slot := range strings.FieldsSeq(state["BOOT_ORDER"]) {
 		key := "BOOT_" + slot + "_LEFT"
@@ -66,7 +64,7 @@ func (b *Board) chooseSlot() string {
 			continue
 		}
 		b.booted = slot
-		if left == 9 { // known to be good, so the attempt is not counted
+		if strconv.Itoa(left) == attemptsGood { // the attempt is not counted
 			return "ro rauc.slot=" + slot
 		}
 		state[key] = strconv.Itoa(left - 1)
@@ -77,8 +75,26 @@ func (b *Board) chooseSlot() string {
 	return ""
 }
 
-// mark sets a slot's remaining boot attempts, as RAUC does. "0" marks the slot as bad and removes it
-// from the boot order. "2" marks it as newly installed and puts it first. "9" marks it as good.
+// loadState returns the boot state, or nil if it is lost. Unless NoBootStateCopy is set, it saves a copy
+// of a valid state, and restores a damaged state from that copy.
+func (b *Board) loadState() bootState {
+	state := b.readState(stateOffset)
+	if b.NoBootStateCopy {
+		return state
+	}
+	if state != nil {
+		b.writeState(copyOffset, state)
+		return state
+	}
+	state = b.readState(copyOffset)
+	if state != nil {
+		b.writeState(stateOffset, state)
+	}
+	return state
+}
+
+// mark sets a slot's remaining boot attempts, as RAUC does. A bad slot leaves the boot order, and a newly
+// installed one comes first in it.
 func (b *Board) mark(slot, left string) error {
 	b.mu.Lock()
 	defer b.mu.Unlock()
@@ -89,9 +105,9 @@ func (b *Board) mark(slot, left string) error {
 	rest := strings.TrimSpace(strings.ReplaceAll(state["BOOT_ORDER"], slot, ""))
 	state["BOOT_"+slot+"_LEFT"] = left
 	switch left {
-	case "0":
+	case attemptsBad:
 		state["BOOT_ORDER"] = rest
-	case "2":
+	case attemptsNew:
 		state["BOOT_ORDER"] = slot + " " + rest
 	}
 	b.writeState(stateOffset, state)
