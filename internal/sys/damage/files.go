@@ -116,7 +116,6 @@ func (f File) Repair(dataDir string) error {
 	spare, spareErr := os.ReadFile(path + SpareSuffix)
 	missing, spareMissing := errors.Is(err, fs.ErrNotExist), errors.Is(spareErr, fs.ErrNotExist)
 	spareIntact := spareErr == nil && Intact(spare)
-	repair := Repair{Part: f.Part, File: f.Name, Source: FromCopy}
 	switch {
 	case missing && spareMissing:
 		return nil
@@ -139,29 +138,48 @@ func (f File) Repair(dataDir string) error {
 			writeSpare(path, content)
 			return nil
 		}
-		// The file is intact, but its second copy is damaged.
-		// Keep preserves the damaged data in another directory before it is replaced.
-		repair.File, repair.Kept = f.Name+SpareSuffix, Keep(dataDir, path+SpareSuffix)
-		writeSpare(path, content)
-	case spareIntact: // the file is missing or damaged, so restore it from the second copy
-		repair.Kept = Keep(dataDir, path)
-		// Unlike a write, a rename works on a full disk.
-		err = os.Rename(path+SpareSuffix, path)
-		if err == nil {
-			writeSpare(path, spare)
-		}
-	case f.Expendable: // neither copy is usable, so start without the file
-		repair.Source, repair.Kept = Recreated, Keep(dataDir, path, path+SpareSuffix)
-		err = RemoveFile(path)
-	default:
-		return &Error{Part: f.Part, File: path, Err: fmt.Errorf("%s is corrupt and has no intact copy", path)}
+		f.replaceDamagedSpare(dataDir, content)
+		return nil
+	case spareIntact:
+		return f.restoreFromSpare(dataDir, spare)
+	case f.Expendable:
+		return f.discardBothCopies(dataDir)
 	}
-	// Here err is the result of the repair. Each case that gets this far after a failed read has
-	// replaced the read's error.
-	if err != nil {
+	return &Error{Part: f.Part, File: path, Err: fmt.Errorf("%s is corrupt and has no intact copy", path)}
+}
+
+// In each of the repairs below, Keep preserves the damaged data in another directory before it is
+// replaced. They ignore an error of Record, because a full disk must not keep the node from starting.
+
+// replaceDamagedSpare writes the second copy anew, from the content of the intact file.
+func (f File) replaceDamagedSpare(dataDir string, content []byte) {
+	path := filepath.Join(dataDir, f.Name)
+	kept := Keep(dataDir, path+SpareSuffix)
+	writeSpare(path, content)
+	_ = Record(dataDir, Repair{Part: f.Part, File: f.Name + SpareSuffix, Source: FromCopy, Kept: kept})
+}
+
+// restoreFromSpare replaces a missing or damaged file with its intact second copy, whose content is spare.
+func (f File) restoreFromSpare(dataDir string, spare []byte) error {
+	path := filepath.Join(dataDir, f.Name)
+	kept := Keep(dataDir, path)
+	// Unlike a write, a rename works on a full disk.
+	if err := os.Rename(path+SpareSuffix, path); err != nil {
 		return fmt.Errorf("repair %s: %w", path, err)
 	}
-	_ = Record(dataDir, repair) // a full disk must not keep the node from starting
+	writeSpare(path, spare)
+	_ = Record(dataDir, Repair{Part: f.Part, File: f.Name, Source: FromCopy, Kept: kept})
+	return nil
+}
+
+// discardBothCopies removes a file of which neither copy is usable, so that the node starts without it.
+func (f File) discardBothCopies(dataDir string) error {
+	path := filepath.Join(dataDir, f.Name)
+	kept := Keep(dataDir, path, path+SpareSuffix)
+	if err := RemoveFile(path); err != nil {
+		return fmt.Errorf("repair %s: %w", path, err)
+	}
+	_ = Record(dataDir, Repair{Part: f.Part, File: f.Name, Source: Recreated, Kept: kept})
 	return nil
 }
 

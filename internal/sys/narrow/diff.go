@@ -7,6 +7,10 @@ import (
 	"strings"
 )
 
+// A value is "narrower" than another if it publishes or allows less, and an edit that narrows a value
+// "withdraws" something. Each field's "narrow" tag names the rule that says which value is narrower.
+// This file turns an edit into steps that repeat only its withdrawals.
+
 // Withdrawn compares a value before and after an edit, and returns steps that withdraw the same things
 // from any other version of it. Both values are JSON, and old is "" if there was none.
 //
@@ -89,14 +93,7 @@ func (d *diff) compareObject(o object, path []string, old, next map[string]any) 
 func (d *diff) compareOrder(f field, at place, was, now any) {
 	switch f.rule {
 	case rulePrefer:
-		rank := f.rank(now)
-		switch {
-		case rank >= f.rank(was): // the new value is not narrower
-		case rank == 0: // it is the narrowest, so it can replace any value
-			d.add(at.set(f.name, now))
-		default: // another version may have an even narrower value, which must stay
-			d.add(at.limit(Limit{Field: f.name, OneOf: f.preferred[:rank+1]}))
-		}
+		d.comparePreferred(f, at, was, now)
 	case ruleHigher:
 		if compare(now, was) > 0 {
 			d.add(at.limit(Limit{Field: f.name, Min: now}))
@@ -114,6 +111,18 @@ func (d *diff) compareOrder(f field, at place, was, now any) {
 			lines := slices.Concat(linesOf(was), added)
 			d.add(at.set(f.name, joinLines(lines)))
 		}
+	}
+}
+
+// comparePreferred handles rulePrefer, whose tag lists values from the narrowest to the widest.
+func (d *diff) comparePreferred(f field, at place, was, now any) {
+	rank := f.rank(now)
+	switch {
+	case rank >= f.rank(was): // the new value is not narrower
+	case rank == 0: // it is the narrowest, so it can replace any value
+		d.add(at.set(f.name, now))
+	default: // another version may have an even narrower value, which must stay
+		d.add(at.limit(Limit{Field: f.name, OneOf: f.preferred[:rank+1]}))
 	}
 }
 
@@ -169,12 +178,12 @@ func (d *diff) compareItems(f field, at place, was, now []any) {
 			continue // several items can have one identity, and this one is unchanged
 		}
 		i := slices.IndexFunc(now, func(other any) bool { return !f.isReplaced(old, other) })
-		switch {
-		case i >= 0: // the item was edited; in the other cases it was removed
+		if i >= 0 { // the item was edited, and not removed
 			d.compareObject(f.inner, path, old, asObject(now[i]))
-		case d.keepsContent:
-		case d.forRestore && f.isRevokedByKind():
-		default:
+			continue
+		}
+		ignoresRemoval := d.keepsContent || d.forRestore && f.isRevokedByKind()
+		if !ignoresRemoval {
 			d.withdrawItem(f.inner, place{path: path, where: f.inner.identity(old)}, old)
 		}
 	}

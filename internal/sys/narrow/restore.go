@@ -44,8 +44,11 @@ func (o object) summarize(value map[string]any) Fields {
 	for _, f := range o {
 		isPublicID := f.isID && !f.isGrant
 		v := value[f.name]
+		isIncluded := f.isSummarized() || isPublicID
+		if v == nil || !isIncluded {
+			continue
+		}
 		switch {
-		case v == nil, !f.isSummarized() && !isPublicID:
 		case f.rule == ruleNested:
 			summary[f.name] = f.inner.summarize(asObject(v))
 		case f.hasItems():

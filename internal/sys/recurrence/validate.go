@@ -77,21 +77,17 @@ func (r *Rule) Overlap(other *Rule, now time.Time) (time.Weekday, bool) {
 	// Dates in this package are midnights in UTC, so express the local time as if it were UTC.
 	wall := now.Add(time.Duration(zoneOffset) * time.Second)
 	today := dateOf(now, now.Location())
-	// Search from the first date on which both rules apply. One calendar cycle covers every
-	// combination of dates and weekdays. A rule that runs once needs only the days around its date.
-	first := slices.MaxFunc([]time.Time{today, r.firstDate(), other.firstDate()}, time.Time.Compare)
-	last := first.Add(calendarCycle)
-	if r.Repeat == Once || other.Repeat == Once {
-		last = first.Add(day)
-	}
+	first, last := r.searchRange(other, today)
 	// The other period can start on the day before, the same day or the day after.
 	for shift := -day; shift <= day; shift += day {
 		if otherStart+shift >= end || otherEnd+shift <= start { // the times of day do not overlap
 			continue
 		}
-		// overlapEnd is the time after midnight at which the overlap ends. An overlap that has
-		// already ended is ignored below.
-		overlapEnd := min(end, otherEnd+shift)
+		overlapEnd := min(end, otherEnd+shift) // counted from midnight
+		// overlapsOn reports whether r has a period on a date whose overlap has not ended yet.
+		overlapsOn := func(date time.Time) bool {
+			return date.Add(overlapEnd).After(wall) && r.startsOn(date) && other.startsOn(date.Add(shift))
+		}
 		for _, d := range r.Days {
 			// Visit this weekday in every week, starting in the week of the day before first,
 			// because a period that starts on that day can run past midnight.
@@ -100,13 +96,24 @@ func (r *Rule) Overlap(other *Rule, now time.Time) (time.Weekday, bool) {
 				continue
 			}
 			for ; !date.After(last); date = date.Add(week) {
-				if date.Add(overlapEnd).After(wall) && r.startsOn(date) && other.startsOn(date.Add(shift)) {
+				if overlapsOn(date) {
 					return date.Weekday(), true
 				}
 			}
 		}
 	}
 	return 0, false
+}
+
+// searchRange returns the dates between which Overlap searches, from the first on which both rules
+// apply. One calendar cycle covers every combination of dates and weekdays. A rule that runs once needs
+// only the days around its date.
+func (r *Rule) searchRange(other *Rule, today time.Time) (first, last time.Time) {
+	first = slices.MaxFunc([]time.Time{today, r.firstDate(), other.firstDate()}, time.Time.Compare)
+	if r.Repeat == Once || other.Repeat == Once {
+		return first, first.Add(day)
+	}
+	return first, first.Add(calendarCycle)
 }
 
 func parseDate(text string) (date time.Time, ok bool) {

@@ -76,21 +76,38 @@ func (s *Sandbox) probe(ctx context.Context, path string) (Report, error) {
 		if err := s.runVersion(ctx, path, 0); err != nil {
 			return Report{}, fmt.Errorf("start %s: %w", path, errors.Join(ctx.Err(), err))
 		}
-		active = 0
-		for bit := protection(1); bit < 1<<numProtections; bit <<= 1 {
-			isRedundant := bit == mountNamespace && landlockSuffices && active&landlock != 0
-			if wanted&bit == 0 || isRedundant {
-				continue
-			}
-			causes[bit] = s.runVersion(ctx, path, active|bit)
-			if causes[bit] == nil {
-				active |= bit
-			}
-		}
+		active = s.probeEach(ctx, path, wanted, landlockSuffices, causes)
 		if ctx.Err() != nil {
 			return Report{}, fmt.Errorf("probe sandbox with %s: %w", path, ctx.Err())
 		}
 	}
+	return newReport(active, landlockSuffices, causes), nil
+}
+
+// probeEach adds the wanted protections one at a time, and returns those under which the program
+// still runs. It stores the result of each attempt in causes.
+func (s *Sandbox) probeEach(
+	ctx context.Context,
+	path string,
+	wanted protection,
+	landlockSuffices bool,
+	causes map[protection]error,
+) (active protection) {
+	for bit := protection(1); bit < 1<<numProtections; bit <<= 1 {
+		isRedundant := bit == mountNamespace && landlockSuffices && active&landlock != 0
+		if wanted&bit == 0 || isRedundant {
+			continue
+		}
+		causes[bit] = s.runVersion(ctx, path, active|bit)
+		if causes[bit] == nil {
+			active |= bit
+		}
+	}
+	return active
+}
+
+// newReport describes the active protections, and those that have failed.
+func newReport(active protection, landlockSuffices bool, causes map[protection]error) Report {
 	// Any one of these three keeps the program away from the node's files. User isolation counts
 	// only for root, because otherwise it is a user namespace, in which the program keeps the
 	// node's file permissions.
@@ -105,7 +122,7 @@ func (s *Sandbox) probe(ctx context.Context, path string) (Report, error) {
 			r.Missing = append(r.Missing, fmt.Sprintf("%v: %v", bit, causes[bit]))
 		}
 	}
-	return r, nil
+	return r
 }
 
 // runVersion runs a program with -version under the given protections, to test that they work.
