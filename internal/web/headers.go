@@ -60,16 +60,21 @@ func (h *Handler) policy(r *http.Request, mediaURLs []string) string {
 	if h.opts.MediaURLs != nil {
 		mediaURLs = append(mediaURLs, h.opts.MediaURLs()...)
 	}
+	slices.Sort(sockets)
+	return h.contentSecurityPolicy(originsOf(mediaURLs), slices.Compact(sockets)...)
+}
+
+// originsOf returns the distinct origins of the valid HTTP and HTTPS URLs, sorted.
+func originsOf(urls []string) []string {
 	var origins []string
-	for _, text := range mediaURLs {
+	for _, text := range urls {
 		u, err := url.Parse(text)
 		if err == nil && (u.Scheme == "http" || u.Scheme == "https") && httpd.IsHost(u.Host) {
 			origins = append(origins, u.Scheme+"://"+u.Host)
 		}
 	}
 	slices.Sort(origins)
-	slices.Sort(sockets)
-	return h.contentSecurityPolicy(slices.Compact(origins), slices.Compact(sockets)...)
+	return slices.Compact(origins)
 }
 
 func (h *Handler) serverURLs(r *http.Request) []string {

@@ -13,13 +13,15 @@ func (h *Handler) page(name string, status int) http.HandlerFunc {
 // resourcePage serves the page for a video, channel or account, or the 404 page if that does not
 // exist.
 func (h *Handler) resourcePage(name string, kind Kind) http.HandlerFunc {
+	hasPlayer := name == "watch" || name == "embed"
+	hasLinkPreview := hasPlayer || name == "channel"
 	return func(w http.ResponseWriter, r *http.Request) {
 		if name == "embed" {
 			h.allowFraming(w.Header(), r)
 		}
-		if name == "watch" || name == "embed" {
-			// These pages start a player. Protect current viewers from a burst of new ones: reduce
-			// garbage collection, and delay the page while the CPU is busy.
+		if hasPlayer {
+			// Protect current viewers from a burst of new ones: reduce garbage collection, and delay
+			// the page while the CPU is busy.
 			crowd.count()
 			h.arrivals.wait(r.Context(), cpuBusy)
 		}
@@ -31,34 +33,46 @@ func (h *Handler) resourcePage(name string, kind Kind) http.HandlerFunc {
 		if name == "live" {
 			allowCapture(w.Header())
 		}
-		// Collect what is added to the static page. head is the metadata for link previews, and
-		// pushPath is the endpoint from which the player receives media. state is an HTML element
-		// with API replies that the page would otherwise have to request. status is one of those
-		// replies, the video's playback details, from which mayPreload decides whether the page may
-		// request media early.
-		var head, pushPath string
-		var state, status []byte
-		if name == "watch" || name == "embed" {
+		var player playerAdditions
+		if hasPlayer {
 			h.allowMedia(w, r, r.PathValue("ref"))
-			if h.state != nil {
-				state, status = h.state.element(r, r.PathValue("ref"))
-			}
-			if h.opts.PushPath != nil {
-				pushPath = h.opts.PushPath(r.Context(), r.PathValue("ref"))
-			}
+			player = h.playerAdditions(r)
 		}
-		if h.opts.Metadata != nil && (name == "watch" || name == "embed" || name == "channel") {
+		var head string // the metadata for link previews
+		if hasLinkPreview && h.opts.Metadata != nil {
 			head = h.opts.Metadata(r, kind, r.PathValue("ref"))
 		}
-		if head != "" || pushPath != "" || state != nil {
-			c := h.customize(r, head)
-			c.pushPath = pushPath
-			c.preload = pushPath != "" && mayPreload(status)
-			h.sendCustomized(w, r, h.localizedPage(w, r, name), c, state, http.StatusOK)
+		hasAdditions := head != "" || player.pushPath != "" || player.state != nil
+		if !hasAdditions {
+			h.servePage(w, r, name, http.StatusOK)
 			return
 		}
-		h.servePage(w, r, name, http.StatusOK)
+		c := h.customize(r, head)
+		c.pushPath = player.pushPath
+		c.preload = player.pushPath != "" && mayPreload(player.status)
+		h.sendCustomized(w, r, h.localizedPage(w, r, name), c, player.state, http.StatusOK)
 	}
+}
+
+// playerAdditions is what is added to a static page that has a player. Each field may be empty.
+type playerAdditions struct {
+	// pushPath is the endpoint from which the player receives media.
+	pushPath string
+	// state is an HTML element with API replies that the page would otherwise have to request.
+	state []byte
+	// status is one of those replies, the video's playback details. From it, mayPreload decides whether
+	// the page may request media early.
+	status []byte
+}
+
+func (h *Handler) playerAdditions(r *http.Request) (p playerAdditions) {
+	if h.state != nil {
+		p.state, p.status = h.state.element(r, r.PathValue("ref"))
+	}
+	if h.opts.PushPath != nil {
+		p.pushPath = h.opts.PushPath(r.Context(), r.PathValue("ref"))
+	}
+	return p
 }
 
 // localizedPage returns a page in the reader's preferred language and sets the matching headers.
