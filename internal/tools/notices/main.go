@@ -79,25 +79,14 @@ The binary ` + "`shoal`" + ` contains the following works of others, under their
 
 // modules returns the modules in the linux/arm64 binary, with their licences.
 func modules(root string) ([]licensedModule, error) {
-	cmd := exec.Command("go", "list", "-deps", "-json=Dir,Standard,Module", "./cmd/shoal")
-	cmd.Dir = root
-	cmd.Env = append(os.Environ(), "CGO_ENABLED=0", "GOOS=linux", "GOARCH=arm64")
-	var stderr bytes.Buffer
-	cmd.Stderr = &stderr
-	out, err := cmd.Output()
+	packages, err := linkedPackages(root)
 	if err != nil {
-		return nil, fmt.Errorf("list the binary's packages: %w: %s", err, stderr.String())
+		return nil, err
 	}
 	// packageDirs holds, by module, the directories of its linked packages and their parents.
 	packageDirs := map[string]map[string]bool{}
 	moduleDirs := map[string]string{}
-	for dec := json.NewDecoder(bytes.NewReader(out)); ; {
-		var p listedPackage
-		if err := dec.Decode(&p); errors.Is(err, io.EOF) {
-			break
-		} else if err != nil {
-			return nil, fmt.Errorf("list the binary's packages: %w", err)
-		}
+	for _, p := range packages {
 		if p.Standard || p.Module == nil || p.Module.Main {
 			continue
 		}
@@ -126,6 +115,32 @@ func modules(root string) ([]licensedModule, error) {
 		mods = append(mods, licensedModule{name, texts})
 	}
 	return mods, nil
+}
+
+// linkedPackages lists the packages in the linux/arm64 binary.
+func linkedPackages(root string) ([]listedPackage, error) {
+	cmd := exec.Command("go", "list", "-deps", "-json=Dir,Standard,Module", "./cmd/shoal")
+	cmd.Dir = root
+	cmd.Env = append(os.Environ(), "CGO_ENABLED=0", "GOOS=linux", "GOARCH=arm64")
+	var stderr bytes.Buffer
+	cmd.Stderr = &stderr
+	out, err := cmd.Output()
+	if err != nil {
+		return nil, fmt.Errorf("list the binary's packages: %w: %s", err, stderr.String())
+	}
+	var packages []listedPackage
+	dec := json.NewDecoder(bytes.NewReader(out))
+	for {
+		var p listedPackage
+		err := dec.Decode(&p)
+		if errors.Is(err, io.EOF) {
+			return packages, nil
+		}
+		if err != nil {
+			return nil, fmt.Errorf("list the binary's packages: %w", err)
+		}
+		packages = append(packages, p)
+	}
 }
 
 // licences reads the licence files in the given directories, and omits duplicate texts.

@@ -159,21 +159,14 @@ func fileTests(file *ast.File) ([]test, error) {
 	var fileMarks []string
 	docMarks := map[*ast.CommentGroup][]string{}
 	for _, group := range file.Comments {
-		for _, comment := range group.List {
-			match := directive.FindStringSubmatch(comment.Text)
-			if match == nil {
-				continue
-			}
-			for mark := range strings.FieldsSeq(match[1]) {
-				if err := checkMark(mark); err != nil {
-					return nil, err
-				}
-				if group.Pos() < file.Package {
-					fileMarks = append(fileMarks, mark)
-				} else {
-					docMarks[group] = append(docMarks[group], mark)
-				}
-			}
+		marks, err := marksIn(group)
+		if err != nil {
+			return nil, err
+		}
+		if group.Pos() < file.Package {
+			fileMarks = append(fileMarks, marks...)
+		} else if len(marks) > 0 {
+			docMarks[group] = marks
 		}
 	}
 	var tests []test
@@ -194,6 +187,23 @@ func fileTests(file *ast.File) ([]test, error) {
 		return nil, fmt.Errorf("mark %q precedes neither a test nor the package clause", marks[0])
 	}
 	return tests, nil
+}
+
+// marksIn returns the marks of the directives in a comment.
+func marksIn(group *ast.CommentGroup) (marks []string, err error) {
+	for _, comment := range group.List {
+		match := directive.FindStringSubmatch(comment.Text)
+		if match == nil {
+			continue
+		}
+		for mark := range strings.FieldsSeq(match[1]) {
+			if err := checkMark(mark); err != nil {
+				return nil, err
+			}
+			marks = append(marks, mark)
+		}
+	}
+	return marks, nil
 }
 
 // isTest reports whether a declaration in a test file is a test or TestMain.

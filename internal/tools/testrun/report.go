@@ -80,17 +80,7 @@ func newReport(out io.Writer, packages int, verbose bool) *report {
 // follow reports the events of go test -json until they end.
 func (r *report) follow(input io.Reader) {
 	events := make(chan event)
-	go func() {
-		defer close(events)
-		lines := bufio.NewReader(input)
-		for line, _ := lines.ReadBytes('\n'); len(line) > 0; line, _ = lines.ReadBytes('\n') {
-			var e event
-			if json.Unmarshal(line, &e) != nil {
-				e = event{Output: string(line)}
-			}
-			events <- e
-		}
-	}()
+	go readEvents(input, events)
 	silence := time.NewTicker(progressInterval)
 	defer silence.Stop()
 	for {
@@ -105,13 +95,35 @@ func (r *report) follow(input io.Reader) {
 				silence.Reset(progressInterval)
 			}
 		case <-silence.C:
-			activity := "compiling"
-			if len(r.output) > 0 {
-				activity = "running " + strings.Join(slices.Sorted(maps.Keys(r.output)), ", ")
-			}
-			fmt.Fprintf(r.out, "    %d tests passed after %v; %s\n", r.counts["pass"], r.elapsed(), activity)
+			r.printProgress()
 		}
 	}
+}
+
+// readEvents sends an event for each line of input, and then closes the channel. A line that is not
+// JSON becomes output without a package.
+func readEvents(input io.Reader, events chan<- event) {
+	defer close(events)
+	lines := bufio.NewReader(input)
+	for {
+		line, _ := lines.ReadBytes('\n')
+		if len(line) == 0 {
+			return
+		}
+		var e event
+		if json.Unmarshal(line, &e) != nil {
+			e = event{Output: string(line)}
+		}
+		events <- e
+	}
+}
+
+func (r *report) printProgress() {
+	activity := "compiling"
+	if len(r.output) > 0 {
+		activity = "running " + strings.Join(slices.Sorted(maps.Keys(r.output)), ", ")
+	}
+	fmt.Fprintf(r.out, "    %d tests passed after %v; %s\n", r.counts["pass"], r.elapsed(), activity)
 }
 
 func (r *report) elapsed() time.Duration { return time.Since(r.start).Round(time.Second) }
