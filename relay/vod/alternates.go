@@ -25,7 +25,8 @@ func worthListing(recs []*sessionRecording, r media.RenditionID) bool {
 	}
 	var covered, total time.Duration
 	for _, rec := range recs {
-		covered, total = covered+rec.Duration(r), total+rec.Duration(media.Main)
+		covered += rec.Duration(r)
+		total += rec.Duration(media.Main)
 	}
 	return covered > 0 && covered >= total/2
 }

@@ -56,7 +56,11 @@ func (s *Server) serveClassic(ex *exchange, res *resource) error {
 	key := cacheKey{res.kind, res.uuid, classicPrefix + string(res.rendition)}
 	const noETag = ""
 	text, err := s.classicText(ex, res, state, key, noETag, func() ([]byte, error) {
-		p := m3u8.PartlessPlaylist{Rendition: w.Rendition, Segments: s.recentSegments(state, w, state.Back, w.Ended), Ended: w.Ended}
+		p := m3u8.PartlessPlaylist{
+			Rendition: w.Rendition,
+			Segments:  s.recentSegments(state, w, state.Back, w.Ended),
+			Ended:     w.Ended,
+		}
 		return m3u8.AppendPartless(make([]byte, 0, 512+len(p.Segments)*120), &p), nil
 	})
 	if err != nil {
@@ -144,40 +148,49 @@ func (s *Server) serveClassicHashes(ex *exchange, res *resource, state *classicS
 // appendClassicHashes appends a JSON object with the hashes of the segments in the most recent span
 // of the stream. It omits the hashes of media that cannot be read.
 func (s *Server) appendClassicHashes(b []byte, state *classicState, span time.Duration) []byte {
-	var recs []*sessionRecording
-	var hashers []*recording.Hasher
+	finder := hashFinder{server: s, state: state}
 	for _, session := range state.sessions() {
 		if rec, err := s.open(session); err == nil {
-			recs, hashers = append(recs, rec), append(hashers, rec.Hasher())
+			finder.recs = append(finder.recs, rec)
+			finder.hashers = append(finder.hashers, rec.Hasher())
 		}
-	}
-	// hash finds a file's hash. A derived file (MPEG-TS or a filler) has to be built for that. A single
-	// segment, or a merged one that is still in memory, knows its hash. Any other is in a recording.
-	hash := func(w *live.Window, m live.MergedSegment, name m3u8.DerivedName) ([sha256.Size]byte, bool) {
-		switch {
-		case !name.IsOriginal():
-			sum, err := s.deriver.Sum(string(state.stream.ID()), name, originals(w, recs...))
-			return sum, err == nil
-		case m.Count == 1 || w.Segment(m.First) != nil:
-			return m.SHA256()
-		}
-		for i, rec := range recs {
-			if recorded, ok := rec.FindMerged(name.Name); ok {
-				sum, err := hashers[i].Sum(recorded)
-				return sum, err == nil
-			}
-		}
-		return [sha256.Size]byte{}, false
 	}
 	b = append(b, '{')
 	for _, w := range state.windows {
 		const includeWithheld = true
 		for _, m := range s.recentSegments(state, w, span, includeWithheld) {
 			name := m3u8.ClassicName(w.Rendition, m)
-			if sum, ok := hash(w, m, name); ok {
+			if sum, ok := finder.find(w, m, name); ok {
 				b = hls.AppendHash(b, name, &sum)
 			}
 		}
 	}
 	return append(bytes.TrimSuffix(b, []byte(",")), '}')
+}
+
+// hashFinder finds the hashes of the files that a stream's classic playlists list.
+type hashFinder struct {
+	server  *Server
+	state   *classicState
+	recs    []*sessionRecording // the stream's recordings
+	hashers []*recording.Hasher // one for each recording
+}
+
+// find returns a file's hash. A derived file (MPEG-TS or a filler) has to be built for that. A single
+// segment, or a merged one that is still in memory, knows its hash. Any other is in a recording.
+func (f *hashFinder) find(w *live.Window, m live.MergedSegment, name m3u8.DerivedName) ([sha256.Size]byte, bool) {
+	switch {
+	case !name.IsOriginal():
+		sum, err := f.server.deriver.Sum(string(f.state.stream.ID()), name, originals(w, f.recs...))
+		return sum, err == nil
+	case m.Count == 1 || w.Segment(m.First) != nil:
+		return m.SHA256()
+	}
+	for i, rec := range f.recs {
+		if recorded, ok := rec.FindMerged(name.Name); ok {
+			sum, err := f.hashers[i].Sum(recorded)
+			return sum, err == nil
+		}
+	}
+	return [sha256.Size]byte{}, false
 }

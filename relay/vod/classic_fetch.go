@@ -90,18 +90,9 @@ func (s *Server) fetchText(ex *exchange, session, etag string) (plain []byte, ok
 	if !s.cluster.Pass(w, r.WithContext(ctx), []string{session}) || w.status != http.StatusOK {
 		return nil, false
 	}
-	plain = w.body
-	if w.header.Get("Content-Encoding") == "gzip" {
-		z, err := gzip.NewReader(bytes.NewReader(w.body))
-		if err == nil {
-			plain, err = io.ReadAll(io.LimitReader(z, maxFetchedSize))
-		}
-		if err != nil {
-			return nil, false
-		}
-		if len(plain) == maxFetchedSize { // the limit has probably cut the text short
-			return nil, false
-		}
+	plain, ok = w.decodedBody()
+	if !ok {
+		return nil, false
 	}
 	plain = bytes.ReplaceAll(plain, []byte("?"+token), nil)
 	// Fail if a token remains in the text, because other viewers must not see it.
@@ -124,4 +115,23 @@ func (r *bufferedResponse) Write(p []byte) (int, error) {
 	}
 	r.body = append(r.body, p...)
 	return len(p), nil
+}
+
+// decodedBody returns the body, decompressed if necessary. It returns false if decompression fails.
+func (r *bufferedResponse) decodedBody() ([]byte, bool) {
+	if r.header.Get("Content-Encoding") != "gzip" {
+		return r.body, true
+	}
+	z, err := gzip.NewReader(bytes.NewReader(r.body))
+	if err != nil {
+		return nil, false
+	}
+	plain, err := io.ReadAll(io.LimitReader(z, maxFetchedSize))
+	if err != nil {
+		return nil, false
+	}
+	if len(plain) == maxFetchedSize { // the limit has probably cut the text short
+		return nil, false
+	}
+	return plain, true
 }

@@ -9,6 +9,7 @@ import (
 	"shoal/internal/live"
 	"shoal/internal/live/m3u8"
 	"shoal/internal/media"
+	"shoal/internal/storage/recording"
 	"shoal/relay/hls"
 )
 
@@ -53,23 +54,31 @@ func (s *Server) hasFiller(res *resource) bool {
 func originals(w *live.Window, recs ...*sessionRecording) hls.OriginalLookup {
 	return func(name m3u8.Name) (hls.Original, bool) {
 		if w != nil {
-			if seg := w.Segment(name.Number); seg != nil && seg.Init.Epoch == name.Epoch && seg.Complete && !seg.Absent() {
+			seg := w.Segment(name.Number)
+			if seg != nil && seg.Init.Epoch == name.Epoch && seg.Complete && !seg.Absent() {
 				return hls.OriginalOf(w.Rendition, seg), true
 			}
 		}
 		for _, rec := range recs {
-			m, ok := rec.FindMerged(name)
-			if !ok {
-				continue
+			if m, ok := rec.FindMerged(name); ok {
+				return recordedOriginal(rec, m)
 			}
-			init, err := rec.Init(*m[0].Run)
-			return hls.Original{Init: init, Independent: m[0].Independent, End: m[0].Start + m[0].Duration, Read: func() ([]byte, error) {
-				f, data := rec.OpenMerged(m), make([]byte, m.Size())
-				defer f.Close()
-				_, err := io.ReadFull(io.NewSectionReader(f, 0, m.Size()), data)
-				return data, err
-			}}, err == nil
 		}
 		return hls.Original{}, false
 	}
+}
+
+// recordedOriginal describes a recorded segment as the source of a derived file. It returns false
+// if the segment's init segment cannot be read.
+func recordedOriginal(rec *sessionRecording, m recording.Merged) (hls.Original, bool) {
+	init, err := rec.Init(*m[0].Run)
+	read := func() ([]byte, error) {
+		f := rec.OpenMerged(m)
+		defer f.Close()
+		data := make([]byte, m.Size())
+		_, err := io.ReadFull(io.NewSectionReader(f, 0, m.Size()), data)
+		return data, err
+	}
+	original := hls.Original{Init: init, Independent: m[0].Independent, End: m[0].Start + m[0].Duration, Read: read}
+	return original, err == nil
 }

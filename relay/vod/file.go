@@ -11,12 +11,10 @@ import (
 	"slices"
 	"time"
 
-	"shoal/internal/live"
 	"shoal/internal/media"
 	"shoal/internal/network/httpd"
 	"shoal/internal/storage/recording"
 	"shoal/internal/sys/filename"
-	"shoal/relay"
 )
 
 // A session identifies the recording of one broadcast. A recording consists of runs, which are
@@ -56,112 +54,18 @@ func (s *Server) serveFile(ex *exchange, res *resource) error {
 			run, ok = rec.Run(res.run)
 		}
 		if ok {
-			return ex.serveRun(rec, run, "", 0, -1) // the whole file
+			return ex.serveRun(rec, run, "", 0, wholeFile)
 		}
 	}
 	return errNoFile
 }
 
-// segmentSource is a recording that may contain a requested segment.
-type segmentSource struct {
-	session string
-	since   time.Time // older segments are not served; zero for no limit
-}
-
-// rewindMargin is how far beyond the rewind window segments are still served, because players fetch
-// them some time after reading the playlist.
-const rewindMargin = 2 * time.Minute
-
-// serveSegment responds with a segment or init segment, requested by the name that it had in
-// memory.
-func (s *Server) serveSegment(ex *exchange, res *resource) error {
-	// Collect the recordings that may hold the segment: the running stream's current and previous
-	// sessions, limited to the rewind window, and then the video's finished recordings.
-	sources := make([]segmentSource, 0, 4)
-	_, firstAllowed := relay.FirstSegment(s.gate, media.LiveID(res.uuid))
-	withheld := res.kind == segmentKind && res.name.Number < firstAllowed
-	if stream, w, rewind, err := s.rewindableStream(res, res.rendition); err == nil && !withheld {
-		if res.kind == segmentKind {
-			s.hub.retain(stream, rewind) // keeps the stream available to this viewer after it ends
-		}
-		sources = append(sources, segmentSource{rewind.Session, w.Last().Date.Add(-rewind.Back - rewindMargin)})
-		if rewind.Previous != "" {
-			sources = append(sources, segmentSource{rewind.Previous, w.Last().Date.Add(-rewind.Back - rewindMargin)})
-		}
-	}
-	if video, ok := s.library.Video(res.uuid); ok {
-		for _, session := range video.Recordings {
-			sources = append(sources, segmentSource{session: session})
-		}
-	}
-	var remoteSessions []string // sessions that may be more complete on another node
-	notFoundErr := errNoSegment
-	for _, source := range sources {
-		rec, err := s.open(source.session)
-		switch {
-		case errors.Is(err, fs.ErrNotExist):
-			remoteSessions = append(remoteSessions, source.session)
-			continue
-		case errors.Is(err, ErrUnavailable):
-			remoteSessions, notFoundErr = append(remoteSessions, source.session), errUnavailable
-			continue
-		case err != nil:
-			return err
-		// Another node has a more complete copy. Try the local one first, and that node if it
-		// fails.
-		case s.cluster.Better(source.session):
-			remoteSessions = append(remoteSessions, source.session)
-		}
-		if res.kind == initKind {
-			if run, ok := rec.FindInit(res.rendition, res.name.Epoch, uint32(res.name.Number)); ok {
-				return ex.serveRun(rec, run, res.name.String(), 0, run.InitSize)
-			}
-			continue
-		}
-		if res.shift > 0 {
-			views, err := retimed(rec)
-			if err != nil {
-				return err
-			}
-			rec = views[0]
-		}
-		merged, ok := rec.FindMerged(res.name.Name)
-		// The recording must have the segment's bytes, with the time shift that the requested name
-		// states.
-		if !ok || merged.Size() == 0 || rec.Shift(merged[0].Run) != res.shift {
-			continue
-		}
-		// Skip segments that have left the rewind window. A filler is generated from the segment
-		// before its break, but is listed later than that segment, so its offset is added to the
-		// date.
-		if merged[0].Date.Add(time.Duration(res.name.Filler) * live.FillerDuration).Before(source.since) {
-			continue
-		}
-		if res.name.IsOriginal() {
-			return ex.serveMerged(rec, merged, res.name.String())
-		}
-		if res.name.Filler == 0 || s.hasFiller(res) {
-			return s.serveDerived(ex, res, rec)
-		}
-		// This node does not know the break that the filler covers. The ingest node may, so try to
-		// forward the request.
-		remoteSessions = append(remoteSessions, source.session)
-	}
-	if len(sources) == 0 && !withheld {
-		// The stream is not in this node's memory, but another node may be recording it.
-		if rewind, ok := s.library.Live(res.uuid); ok && rewind.Back > 0 {
-			remoteSessions = append(remoteSessions, rewind.Session)
-		}
-	}
-	if s.cluster.Pass(ex.w, ex.r, remoteSessions) {
-		return errForwarded
-	}
-	return notFoundErr
-}
+// wholeFile is the size that selects a whole file instead of a byte range.
+const wholeFile = -1
 
 // serveRun responds with a byte range of a recorded file, given as an offset and a size. The name
-// identifies the requested resource. If the size is negative, it sends the whole file. Recorded
-// bytes never change, so the session, name and size form the ETag.
+// identifies the requested resource. If the size is negative (wholeFile), it sends the whole file.
+// Recorded bytes never change, so the session, name and size form the ETag.
 func (ex *exchange) serveRun(rec *sessionRecording, run recording.Run, name string, offset, size int64) error {
 	if rec.IsRemote() {
 		return ex.serveRemoteRun(rec, run, name, offset, size)
@@ -308,23 +212,10 @@ func (s *Server) serveDownload(ex *exchange, res *resource) error {
 	if len(recs) > 1 {
 		return errMultipleBroadcasts
 	}
-	// A height of 0 requests the audio only.
-	suffix, contentType := ".mp4", mediaType(res.height > 0)
-	if res.mp3 {
-		suffix, contentType = ".mp3", "audio/mpeg"
-	} else if res.height == 0 {
-		suffix = ".m4a"
-	}
+	suffix, contentType := res.downloadFormat()
 	mp4, err := res.planMP4(recs[0], rendition)
 	if errors.Is(err, recording.ErrNotMP3) {
-		// A podcast feed has to guess the codec of a recording that it cannot read, so it may link to
-		// an MP3 file that does not exist. Redirect to the audio in its MP4 form.
-		target := url.URL{Path: res.uuid + "-" + episodeFile, RawQuery: ex.r.URL.RawQuery}
-		if s.hasWebVideos() && !res.download {
-			target.Path = WebVideoPrefix + target.Path
-		}
-		ex.w.Header().Set("Cache-Control", "no-store")
-		http.Redirect(ex.w, ex.r, target.String(), http.StatusFound)
+		s.redirectToMP4Audio(ex, res)
 		return nil
 	}
 	if errors.Is(err, recording.ErrEmpty) {
@@ -354,6 +245,28 @@ func (s *Server) serveDownload(ex *exchange, res *resource) error {
 		s.log.Error("download aborted: failed to read recording", "video", res.uuid, "session", recs[0].session, "error", content.err)
 	}
 	return nil
+}
+
+// downloadFormat returns the file name suffix and the media type of a download.
+func (res *resource) downloadFormat() (suffix, contentType string) {
+	switch {
+	case res.mp3:
+		return ".mp3", "audio/mpeg"
+	case res.height == 0: // a height of 0 requests the audio only
+		return ".m4a", "audio/mp4"
+	}
+	return ".mp4", mediaType(res.height > 0)
+}
+
+// redirectToMP4Audio answers a request for an MP3 file that does not exist. A podcast feed has to
+// guess the codec of a recording that it cannot read, so it may link to such a file.
+func (s *Server) redirectToMP4Audio(ex *exchange, res *resource) {
+	target := url.URL{Path: res.uuid + "-" + episodeFile, RawQuery: ex.r.URL.RawQuery}
+	if s.hasWebVideos() && !res.download {
+		target.Path = WebVideoPrefix + target.Path
+	}
+	ex.w.Header().Set("Cache-Control", "no-store")
+	http.Redirect(ex.w, ex.r, target.String(), http.StatusFound)
 }
 
 // TruncationReporter is a RemoteRecordings that knows which of this node's recordings are incomplete.

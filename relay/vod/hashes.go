@@ -55,11 +55,8 @@ func (s *Server) serveHashes(ex *exchange, res *resource) error {
 // writeHashes writes the JSON body for serveHashes. Like the playlist, it omits runs whose index
 // cannot be read.
 func (s *Server) writeHashes(ex *exchange, uuid string, recs []*sessionRecording) error {
-	out := bufio.NewWriterSize(ex.w, sendBufferSize)
-	_ = out.WriteByte('{') // Flush reports any error
-	// currentFile is the file whose object of byte ranges is open. entryEnd is the text that must
-	// be written before the next file's entry.
-	currentFile, entryEnd, suffix := "", "", ex.tsSuffix()
+	list := hashListWriter{out: bufio.NewWriterSize(ex.w, sendBufferSize), uuid: uuid, tsSuffix: ex.tsSuffix()}
+	_ = list.out.WriteByte('{') // Flush reports any error
 	for _, rec := range recs {
 		hasher := rec.Hasher()
 		for _, r := range slices.DeleteFunc(rec.Renditions(), recording.IsLanguage) {
@@ -74,25 +71,45 @@ func (s *Server) writeHashes(ex *exchange, uuid string, recs []*sessionRecording
 				if err := cmp.Or(err, ex.r.Context().Err()); err != nil {
 					return err
 				}
-				file, offset := locate(uuid, rec, m, m[0].Run.UsesTS())
-				if m[0].Run.UsesTS() {
-					if _, err := fmt.Fprintf(out, `%s"%s%d.ts%s":"%x"`, entryEnd, file, m[0].Number, suffix, sum[:]); err != nil {
-						return err
-					}
-					currentFile, entryEnd = "", ","
-					continue
-				}
-				separator := ","
-				if file != currentFile {
-					separator = entryEnd + `"` + file + `":{`
-					currentFile, entryEnd = file, "},"
-				}
-				if _, err := fmt.Fprintf(out, `%s"%d-%d":"%x"`, separator, offset, offset+m.Size()-1, sum[:]); err != nil {
+				if err := list.add(rec, m, sum[:]); err != nil {
 					return err
 				}
 			}
 		}
 	}
-	_, _ = out.WriteString(strings.TrimSuffix(entryEnd, ",") + "}\n")
-	return out.Flush()
+	return list.finish()
+}
+
+// hashListWriter writes the entries of a replay's hash list as JSON.
+type hashListWriter struct {
+	out      *bufio.Writer
+	uuid     string
+	tsSuffix string
+
+	currentFile string // the file whose object of byte ranges is open; "" if there is none
+	entryEnd    string // the text that must be written before the next file's entry
+}
+
+// add writes the hash of a merged segment, which is either an MPEG-TS file or a byte range of a file.
+func (w *hashListWriter) add(rec *sessionRecording, m recording.Merged, sum []byte) error {
+	isTS := m[0].Run.UsesTS()
+	file, offset := locate(w.uuid, rec, m, isTS)
+	if isTS {
+		_, err := fmt.Fprintf(w.out, `%s"%s%d.ts%s":"%x"`, w.entryEnd, file, m[0].Number, w.tsSuffix, sum)
+		w.currentFile, w.entryEnd = "", ","
+		return err
+	}
+	separator := ","
+	if file != w.currentFile {
+		separator = w.entryEnd + `"` + file + `":{`
+		w.currentFile, w.entryEnd = file, "},"
+	}
+	_, err := fmt.Fprintf(w.out, `%s"%d-%d":"%x"`, separator, offset, offset+m.Size()-1, sum)
+	return err
+}
+
+// finish closes the last entry and the list, and flushes them.
+func (w *hashListWriter) finish() error {
+	_, _ = w.out.WriteString(strings.TrimSuffix(w.entryEnd, ",") + "}\n")
+	return w.out.Flush()
 }

@@ -37,9 +37,7 @@ func (s *Server) playlistFiles(res *resource, recs []*sessionRecording, forceMP4
 	if err != nil {
 		return nil, err
 	}
-	var files []m3u8.File
-	var previous recording.RunSegment
-	var previousInit []byte
+	list := fileList{uuid: res.uuid, forceMP4: forceMP4}
 	for _, rec := range recs {
 		runs := rec.Runs(res.rendition)
 		for aligned, err := range rec.Aligned(res.rendition) {
@@ -47,46 +45,78 @@ func (s *Server) playlistFiles(res *resource, recs []*sessionRecording, forceMP4
 				s.log.Error("omitting unreadable recording file from playlist", "video", res.uuid, "session", rec.session, "error", err)
 				continue
 			}
-			// Each entry covers one keyframe interval. aligned.Timeline holds the segments that
-			// determine its timing, and aligned.Own the requested rendition's segments for the same
-			// period. For an alternate (a lower quality), the timing comes from the main rendition.
-			first, last := &aligned.Timeline[0], aligned.Timeline[len(aligned.Timeline)-1]
-			continues := len(files) > 0 && (first.Follows(&previous) || isSeamless(rec, &previous, first))
-			if !continues && isUndecodable(rec, first) {
-				continue
+			if err := list.add(rec, runs, aligned.Timeline, aligned.Own); err != nil {
+				return nil, err
 			}
-			merged, size := aligned.Own, aligned.Own.Size()
-			if merged == nil { // the alternate has a gap here, so list the main rendition's segment
-				if merged = aligned.Timeline; canSubstitute(runs, first.Run) {
-					size = merged.Size()
-				}
-			}
-			run := merged[0].Run
-			isTS := run.UsesTS() && !forceMP4
-			uri, offset := locate(res.uuid, rec, merged, isTS)
-			// Consecutive segments in the same file share one entry, in which they are byte ranges.
-			if len(files) == 0 || files[len(files)-1].URI != uri {
-				init, err := rec.Init(*run)
-				// Fail if remote storage cannot be read. For a local file, the error only clears
-				// SameInit.
-				if err != nil && rec.IsRemote() {
-					return nil, errors.Join(errUnavailable, err)
-				}
-				files = append(files, m3u8.File{
-					URI: uri, InitURI: runFile(res.uuid, run), InitSize: run.InitSize,
-					SameInit: err == nil && bytes.Equal(init, previousInit), Continues: continues, TS: isTS,
-				})
-				previousInit = init
-			}
-			f := &files[len(files)-1]
-			f.Segments = append(f.Segments, m3u8.FileSegment{
-				Number: merged[0].Number, Offset: offset, Size: size, Duration: aligned.Timeline.Duration(), Date: first.Date,
-				Discontinuity: !continues, Independent: first.Independent, Timestamp: first.Start - rec.Shift(first.Run),
-			})
-			previous = last
 		}
 	}
-	return files, nil
+	return list.files, nil
+}
+
+// fileList collects the entries of a replay's media playlist.
+type fileList struct {
+	uuid     string
+	forceMP4 bool
+
+	files        []m3u8.File
+	previous     recording.RunSegment // the last segment of the last listed interval's timeline
+	previousInit []byte               // the init segment of the last file
+}
+
+// add lists one keyframe interval. timeline holds the segments that determine its timing. For an
+// alternate (a lower quality), they come from the main rendition. own holds the requested
+// rendition's segments for the same period, and runs all of that rendition's runs.
+func (l *fileList) add(rec *sessionRecording, runs []recording.Run, timeline, own recording.Merged) error {
+	first := &timeline[0]
+	continues := len(l.files) > 0 && (first.Follows(&l.previous) || isSeamless(rec, &l.previous, first))
+	if !continues && isUndecodable(rec, first) {
+		return nil
+	}
+	merged, size := own, own.Size()
+	if own == nil {
+		// The alternate has a gap here, so list the main rendition's segment. If that cannot take
+		// the alternate's place, the size stays 0, which lists it as a gap.
+		merged = timeline
+		if canSubstitute(runs, first.Run) {
+			size = merged.Size()
+		}
+	}
+	run := merged[0].Run
+	isTS := run.UsesTS() && !l.forceMP4
+	uri, offset := locate(l.uuid, rec, merged, isTS)
+	// Consecutive segments in the same file share one entry, in which they are byte ranges.
+	if len(l.files) == 0 || l.files[len(l.files)-1].URI != uri {
+		if err := l.startFile(rec, run, m3u8.File{URI: uri, Continues: continues, TS: isTS}); err != nil {
+			return err
+		}
+	}
+	f := &l.files[len(l.files)-1]
+	f.Segments = append(f.Segments, m3u8.FileSegment{
+		Number:        merged[0].Number,
+		Offset:        offset,
+		Size:          size,
+		Duration:      timeline.Duration(),
+		Date:          first.Date,
+		Discontinuity: !continues,
+		Independent:   first.Independent,
+		Timestamp:     first.Start - rec.Shift(first.Run),
+	})
+	l.previous = timeline[len(timeline)-1]
+	return nil
+}
+
+// startFile completes f with the init segment of its run, and appends it to the list.
+func (l *fileList) startFile(rec *sessionRecording, run *recording.Run, f m3u8.File) error {
+	init, err := rec.Init(*run)
+	// Fail if remote storage cannot be read. For a local file, the error only clears SameInit.
+	if err != nil && rec.IsRemote() {
+		return errors.Join(errUnavailable, err)
+	}
+	f.InitURI, f.InitSize = runFile(l.uuid, run), run.InitSize
+	f.SameInit = err == nil && bytes.Equal(init, l.previousInit)
+	l.files = append(l.files, f)
+	l.previousInit = init
+	return nil
 }
 
 // isSeamless reports whether the media continues across a reconnect between two segments. It always

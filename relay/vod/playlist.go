@@ -115,18 +115,20 @@ func (s *Server) serveMaster(ex *exchange, res *resource) error {
 	subtitles := s.subtitles(ex, res.uuid)
 	var variants []m3u8.Variant
 	for _, r := range renditions(recs) {
-		if vr, ok := variant(recs, r); ok && worthListing(recs, r) {
-			vr.URI = playlistFile(res.uuid, r)
-			vr.Subtitles = subtitles
-			if ex.tsSuffix() != "" {
-				vr.URI += "?" + m3u8.MirrorQuery
-			}
-			variants = append(variants, vr)
-			// Also offer MPEG-TS audio as MP4, except in the playlist for mirrors, which has a
-			// tsSuffix.
-			if m3u8.UsesTS(r, vr.Codecs) && ex.tsSuffix() == "" {
-				variants = append(variants, mp4Variant(vr))
-			}
+		vr, ok := variant(recs, r)
+		if !ok || !worthListing(recs, r) {
+			continue
+		}
+		vr.URI = playlistFile(res.uuid, r)
+		vr.Subtitles = subtitles
+		isForMirrors := ex.tsSuffix() != ""
+		if isForMirrors {
+			vr.URI += "?" + m3u8.MirrorQuery
+		}
+		variants = append(variants, vr)
+		// Also offer MPEG-TS audio as MP4.
+		if m3u8.UsesTS(r, vr.Codecs) && !isForMirrors {
+			variants = append(variants, mp4Variant(vr))
 		}
 	}
 	if len(variants) == 0 {
@@ -172,8 +174,7 @@ func renditions(recs []*sessionRecording) (all []media.RenditionID) {
 // no segments.
 func variant(recs []*sessionRecording, r media.RenditionID) (v m3u8.Variant, ok bool) {
 	var total recording.Extent
-	var tallestRun recording.Run
-	var videoCodec, audioCodec string
+	var format variantFormat
 	for _, rec := range recs {
 		e := rec.Extent(r)
 		total.Bytes += e.Bytes
@@ -181,30 +182,49 @@ func variant(recs []*sessionRecording, r media.RenditionID) (v m3u8.Variant, ok 
 		total.Peak = max(total.Peak, e.Peak)
 		total.Segments += e.Segments
 		for _, run := range rec.Runs(r) {
-			if rec.Len(run) == 0 {
-				continue
-			}
-			for codec := range strings.SplitSeq(run.Codecs, ",") {
-				switch {
-				case strings.HasPrefix(codec, "mp4a.") || codec == "opus":
-					if audioCodec == "" {
-						audioCodec = codec
-					}
-				case videoCodec == "" || run.Height > tallestRun.Height:
-					// Players accept one codec of each kind, so list the most demanding.
-					videoCodec = codec
-				}
-			}
-			if run.Height > tallestRun.Height {
-				tallestRun = run
+			if rec.Len(run) != 0 {
+				format.add(run)
 			}
 		}
 	}
-	codecs := slices.DeleteFunc([]string{videoCodec, audioCodec}, func(s string) bool { return s == "" })
-	return m3u8.Variant{
-		Bandwidth: max(total.Peak, total.Average()), Average: total.Average(), Codecs: strings.Join(codecs, ","),
-		Width: tallestRun.Width, Height: tallestRun.Height, FrameRate: tallestRun.FrameRate,
-	}, total.Segments > 0
+	v = m3u8.Variant{
+		Bandwidth: max(total.Peak, total.Average()),
+		Average:   total.Average(),
+		Codecs:    format.codecs(),
+		Width:     format.tallestRun.Width,
+		Height:    format.tallestRun.Height,
+		FrameRate: format.tallestRun.FrameRate,
+	}
+	return v, total.Segments > 0
+}
+
+// variantFormat summarizes the formats of a rendition's runs (recorded files). Players accept one
+// codec of each kind, so it keeps the first audio codec and the most demanding video codec.
+type variantFormat struct {
+	tallestRun             recording.Run
+	videoCodec, audioCodec string
+}
+
+func (f *variantFormat) add(run recording.Run) {
+	isTallest := run.Height > f.tallestRun.Height
+	for codec := range strings.SplitSeq(run.Codecs, ",") {
+		isAudio := strings.HasPrefix(codec, "mp4a.") || codec == "opus"
+		switch {
+		case isAudio && f.audioCodec == "":
+			f.audioCodec = codec
+		case !isAudio && (f.videoCodec == "" || isTallest):
+			f.videoCodec = codec
+		}
+	}
+	if isTallest {
+		f.tallestRun = run
+	}
+}
+
+// codecs returns the value of the CODECS attribute.
+func (f *variantFormat) codecs() string {
+	codecs := slices.DeleteFunc([]string{f.videoCodec, f.audioCodec}, func(s string) bool { return s == "" })
+	return strings.Join(codecs, ",")
 }
 
 const playlistType = "application/vnd.apple.mpegurl"

@@ -123,41 +123,50 @@ func parsePath(path string) (res resource, ok bool) {
 	}
 	file = m3u8.TrimMirrorSuffix(file)
 	if rest, ok := strings.CutPrefix(file, uuid); ok {
-		return res, res.parseVideoFile(rest)
+		ok = res.parseVideoFile(rest)
+		return res, ok
 	}
+	ok = res.parseLiveFile(file)
+	return res, ok
+}
+
+// parseLiveFile parses a file name that does not start with the video's UUID. It names a segment as
+// the live stream listed it, or a file for rewinding.
+func (res *resource) parseLiveFile(file string) bool {
 	if name, ok := m3u8.ParseDerivedName(file); ok {
 		res.name, res.rendition = name, name.Rendition
 		switch name.Sort {
 		case m3u8.SegmentFile, m3u8.MergedFile:
 			res.kind = segmentKind
-			return res, true
+			return true
 		case m3u8.InitFile:
 			res.kind = initKind
-			return res, true
+			return true
 		}
-		return res, false
+		return false
 	}
 	switch file {
 	case rewindFile:
 		res.kind = rewindMasterKind
-		return res, true
+		return true
 	case rewindSteeringFile:
 		res.kind = rewindSteeringKind
-		return res, true
+		return true
 	case hls.HashFile:
 		res.kind, res.classic = hashesKind, true
-		return res, true
+		return true
 	}
 	// What remains must be a rendition's rewind playlist: dvr-RENDITION.m3u8 or
 	// classic-RENDITION.m3u8.
-	r, ok := strings.CutPrefix(file, rewindPrefix)
-	if !ok {
-		if r, res.classic = strings.CutPrefix(file, classicPrefix); !res.classic {
-			return res, false
-		}
+	if name, ok := strings.CutPrefix(file, rewindPrefix); ok {
+		res.kind = rewindKind
+		return res.parsePlaylistName(name)
 	}
-	res.kind = rewindKind
-	return res, res.parsePlaylistName(r)
+	if name, ok := strings.CutPrefix(file, classicPrefix); ok {
+		res.kind, res.classic = rewindKind, true
+		return res.parsePlaylistName(name)
+	}
+	return false
 }
 
 // filePath returns the path at which a single MP4 file is played.
@@ -242,7 +251,8 @@ func (res *resource) parseRetimed(s string) bool {
 	if !ok || millis == 0 || !valid || name.Filler > 0 || !isSeparateFile {
 		return false
 	}
-	res.kind, res.name, res.rendition, res.shift = segmentKind, name, name.Rendition, time.Duration(millis)*time.Millisecond
+	res.kind, res.name, res.rendition = segmentKind, name, name.Rendition
+	res.shift = time.Duration(millis) * time.Millisecond
 	return true
 }
 

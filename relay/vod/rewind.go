@@ -10,6 +10,7 @@ import (
 	"shoal/internal/live/m3u8"
 	"shoal/internal/media"
 	"shoal/internal/media/repack"
+	"shoal/internal/storage/recording"
 	"shoal/relay"
 )
 
@@ -136,7 +137,8 @@ func (b *backwardCollector) add(seg media.Segment) {
 	if b.oldest.Discontinuity && seg.DiscontinuitySequence > 0 {
 		seg.DiscontinuitySequence--
 	}
-	b.found, b.oldest = append(b.found, &seg), &seg
+	b.found = append(b.found, &seg)
+	b.oldest = &seg
 	b.remaining -= seg.Duration
 }
 
@@ -152,15 +154,9 @@ func (b *backwardCollector) read(rec *sessionRecording, r media.RenditionID) err
 		if b.remaining <= 0 || earlierCount > uint64(rec.Len(run)) {
 			return nil
 		}
-		data, err := rec.Init(run)
+		init, err := recordedInit(rec, run, r)
 		if err != nil {
 			return err
-		}
-		init := &media.Init{Epoch: run.Epoch, Index: run.Index, Data: map[media.RenditionID][]byte{r: data}}
-		if run.UsesTS() {
-			if init.Tracks, err = repack.Tracks(data); err != nil {
-				return err
-			}
 		}
 		for n := int(earlierCount); n > 0 && b.remaining > 0; n -= indexBatchSize {
 			segments, err := rec.Segments(run, n-indexBatchSize, n)
@@ -171,15 +167,41 @@ func (b *backwardCollector) read(rec *sessionRecording, r media.RenditionID) err
 				if seg.Number < b.firstAllowed {
 					return nil
 				}
-				segment := media.Segment{
-					Number: seg.Number, Init: init, Date: seg.Date, Duration: seg.Duration, Size: int(seg.Size),
-					Discontinuity: seg.Discontinuity, Independent: seg.Independent,
-				}
-				segment.Finish()
-				segment.SetSHA256(seg.SHA256)
-				b.add(segment)
+				b.add(segmentFromIndex(seg, init))
 			}
 		}
 	}
 	return nil
+}
+
+// recordedInit rebuilds as much of a run's init as a playlist needs. Its tracks are parsed only
+// for a run that is listed as MPEG-TS.
+func recordedInit(rec *sessionRecording, run recording.Run, r media.RenditionID) (*media.Init, error) {
+	data, err := rec.Init(run)
+	if err != nil {
+		return nil, err
+	}
+	init := &media.Init{Epoch: run.Epoch, Index: run.Index, Data: map[media.RenditionID][]byte{r: data}}
+	if run.UsesTS() {
+		if init.Tracks, err = repack.Tracks(data); err != nil {
+			return nil, err
+		}
+	}
+	return init, nil
+}
+
+// segmentFromIndex converts a recording's index entry to a finished segment without media.
+func segmentFromIndex(entry recording.Segment, init *media.Init) media.Segment {
+	segment := media.Segment{
+		Number:        entry.Number,
+		Init:          init,
+		Date:          entry.Date,
+		Duration:      entry.Duration,
+		Size:          int(entry.Size),
+		Discontinuity: entry.Discontinuity,
+		Independent:   entry.Independent,
+	}
+	segment.Finish()
+	segment.SetSHA256(entry.SHA256)
+	return segment
 }

@@ -44,7 +44,14 @@ type Server struct {
 // New returns a Server. If gate is nil, every video is public. New registers metrics on reg, and
 // fails if they are already registered.
 func New(library Library, hub hls.Hub, gate hls.Gate, log *slog.Logger, reg prometheus.Registerer) (*Server, error) {
-	s := &Server{library: library, gate: gate, cluster: singleNode{}, steer: hls.NewSteering(nil), deriver: hls.NewDeriver(), log: log}
+	s := &Server{
+		library: library,
+		gate:    gate,
+		cluster: singleNode{},
+		steer:   hls.NewSteering(nil),
+		deriver: hls.NewDeriver(),
+		log:     log,
+	}
 	s.hub = &retainingHub{Lives: hub, retained: map[media.LiveID]*retainedStream{}}
 	s.cache = newPlaylistCache(func(start time.Time) { s.metrics.timeRender(start) })
 	s.rewinds.all = map[media.LiveID]rewindState{}
@@ -140,7 +147,8 @@ func result(err error) int {
 	if errors.Is(err, errForwarded) {
 		return forwarded
 	}
-	if e := (*httpd.Error)(nil); errors.As(err, &e) && (e.Status < 500 || e == relay.ErrFull) {
+	e, ok := errors.AsType[*httpd.Error](err)
+	if ok && (e.Status < 500 || e == relay.ErrFull) {
 		return refused
 	}
 	return failed
