@@ -102,7 +102,16 @@ func (r *Relay) serveAlternate(node string, c net.Conn, br *bufio.Reader, w *wri
 	defer reader.Close()
 	flow := r.Uplink.Open(uplink.FlowOptions{Node: node, Stream: id, Rendition: rendition})
 	defer flow.Close()
-	snd := &sender{relay: r, guest: g, conn: c, w: w, stream: alternate, reader: reader, flow: flow, disconnected: make(chan struct{})}
+	snd := &sender{
+		relay:        r,
+		guest:        g,
+		conn:         c,
+		w:            w,
+		stream:       alternate,
+		reader:       reader,
+		flow:         flow,
+		disconnected: make(chan struct{}),
+	}
 	r.tasks.Go(func() { snd.readAcks(br) }) // ends when Serve closes the connection
 	if snapshot == nil || snd.send(&live.Event{Seed: snapshot}) == nil {
 		snd.pump()
@@ -155,13 +164,15 @@ func (a *alternateFollower) receive(mainStream, alternate *live.Stream, id media
 			alternate.Release()
 		}
 	}()
-	req, feed := alternateRequest{live: mainStream.ID(), rendition: id}, feeder{followedStream: a.followed}
+	req := alternateRequest{live: mainStream.ID(), rendition: id}
+	feed := feeder{followedStream: a.followed}
 	// fromLiveEdge encodes the request for a parent, which is a relay that supplies chunks in place
 	// of the source. The method value copies req now, so it lacks the position that is set below.
 	fromLiveEdge := req.append
 	if alternate != nil {
 		if position, ok := alternate.Cursor(); ok {
-			req.from, feed.epoch, feed.hasEpoch = &position, position.Epoch, true
+			req.from = &position
+			feed.epoch, feed.hasEpoch = position.Epoch, true
 		}
 	}
 	conn, err := a.followed.relay.dial(a.ctx, a.source, alternateFrame, req.append)
@@ -174,11 +185,13 @@ func (a *alternateFollower) receive(mainStream, alternate *live.Stream, id media
 	conn.patient = func() bool { return true }
 	stopParents := a.followed.useParents(a.ctx, conn, id, alternateFrame, fromLiveEdge)
 	defer stopParents()
-	// started becomes true with the first frame other than a heartbeat.
-	for started := false; ; {
+	started := false // a frame other than a heartbeat has arrived
+	for {
 		kind, body, err := conn.next()
+		if err != nil {
+			return err
+		}
 		switch {
-		case err != nil:
 		case kind == heartbeatFrame:
 			if alternate != nil && mainStream.Alternate(id) != alternate {
 				return live.ErrAlternateInactive
@@ -201,11 +214,11 @@ func (a *alternateFollower) receive(mainStream, alternate *live.Stream, id media
 		default:
 			err = fmt.Errorf("%w: unexpected frame %q", errFrame, kind)
 		}
-		started = started || kind != heartbeatFrame
-		if err == nil {
-			err = conn.acknowledge()
-		}
 		if err != nil {
+			return err
+		}
+		started = started || kind != heartbeatFrame
+		if err := conn.acknowledge(); err != nil {
 			return err
 		}
 	}

@@ -157,15 +157,19 @@ func (f *followedStream) relayBacklog(origin, source string) (received bool, err
 	p.resume(origin, h)
 	f.setUpstream(origin, []string{origin})
 	f.ensureStream() // sets f.stream, so that removing f also drops the stream from the hub
-	f.relay.tasks.Go(func() {
-		for range retry.Every(ctx, sourceCheckInterval) {
-			// Disconnect if nobody needs the stream, or if it now has to come from other nodes.
-			if _, hasSource := f.relay.Source(f.id); f.isIdle() || hasSource && !f.isCandidate(source) {
-				cancel()
-			}
-		}
-	})
+	f.relay.tasks.Go(func() { f.cancelWhenUnwanted(ctx, cancel, source) })
 	return true, f.receiveEntries(ctx, conn, p)
+}
+
+// cancelWhenUnwanted ends a backlog's connection if nobody needs the stream, or if it now has to
+// come from other nodes than source.
+func (f *followedStream) cancelWhenUnwanted(ctx context.Context, cancel context.CancelFunc, source string) {
+	for range retry.Every(ctx, sourceCheckInterval) {
+		_, hasSource := f.relay.Source(f.id)
+		if f.isIdle() || (hasSource && !f.isCandidate(source)) {
+			cancel()
+		}
+	}
 }
 
 // receiveEntries adds the backlog's entries to the playout until the connection fails or a better

@@ -79,12 +79,7 @@ func (snd *backlogSender) run(ctx context.Context) error {
 // drain sends entries for as long as the scheduler allows.
 func (snd *backlogSender) drain(ctx context.Context) error {
 	for {
-		// Record the time of the newest acknowledged entry, which shows how far the follower is
-		// behind.
-		for len(snd.unacked) > 0 && snd.unacked[0].end <= snd.ackedBytes.Load() {
-			snd.backlog.ackedAt.Store(int64(snd.unacked[0].at))
-			snd.unacked = snd.unacked[1:]
-		}
+		snd.recordAcknowledged()
 		if !snd.flow.CanSend() {
 			return nil
 		}
@@ -105,6 +100,15 @@ func (snd *backlogSender) drain(ctx context.Context) error {
 		if err := snd.send(ctx, &e); err != nil {
 			return err
 		}
+	}
+}
+
+// recordAcknowledged records the time of the newest acknowledged entry, which shows how far the
+// follower is behind.
+func (snd *backlogSender) recordAcknowledged() {
+	for len(snd.unacked) > 0 && snd.unacked[0].end <= snd.ackedBytes.Load() {
+		snd.backlog.ackedAt.Store(int64(snd.unacked[0].at))
+		snd.unacked = snd.unacked[1:]
 	}
 }
 

@@ -13,7 +13,6 @@ import (
 	"shoal/internal/live/m3u8"
 	"shoal/internal/media"
 	"shoal/internal/network/carrier"
-	"shoal/internal/sys/retry"
 )
 
 // A node that relays a stream may know of parts whose bytes it has not received, for example those
@@ -82,12 +81,10 @@ func (r *Relay) Fetch(ctx context.Context, id media.LiveID, name m3u8.Name) ([]b
 		if seg.Parts[n].Absent() {
 			chunks = fetched[n]
 		}
-		// Another request may have fetched the part since seg was read, in which case this request
-		// did not load it.
 		if chunks == nil {
-			if current := findSegment(s, req); current != nil && int(n) < len(current.Parts) && !current.Parts[n].Absent() {
-				chunks = current.Parts[n].Chunks
-			}
+			// Another request may have fetched the part since seg was read, in which case this
+			// request did not load it.
+			chunks = localChunks(s, req, n)
 		}
 		if chunks == nil {
 			return nil, fmt.Errorf("fetch %s: %w", name, ErrAbsent)
@@ -99,6 +96,15 @@ func (r *Relay) Fetch(ctx context.Context, id media.LiveID, name m3u8.Name) ([]b
 	return data, nil
 }
 
+// localChunks returns the chunks that the stream now has for part n of the requested segment, or nil.
+func localChunks(s *live.Stream, req *partsRequest, n uint32) []*media.Chunk {
+	seg := findSegment(s, req)
+	if seg == nil || int(n) >= len(seg.Parts) || seg.Parts[n].Absent() {
+		return nil
+	}
+	return seg.Parts[n].Chunks
+}
+
 // load fetches the given parts and waits for them, joining any fetches already in progress. It
 // returns the chunks by part number. A part that could not be fetched has no chunks.
 func (r *Relay) load(ctx context.Context, req *partsRequest) map[uint32][]*media.Chunk {
@@ -107,28 +113,7 @@ func (r *Relay) load(ctx context.Context, req *partsRequest) map[uint32][]*media
 	}
 	ctx, cancel := context.WithTimeout(ctx, fetchTimeout)
 	defer cancel()
-	fetches := map[uint32]*fetch{}
-	unclaimed := *req // collects the parts that no other request is fetching yet
-	unclaimed.parts = nil
-	r.mu.Lock()
-	if f := r.follows[req.live]; f != nil && !r.closed {
-		for _, n := range req.parts[:min(len(req.parts), maxParts)] {
-			k := partKey{req.live, req.rendition, req.epoch, req.segment, n}
-			if r.fetches[k] == nil {
-				r.fetches[k] = &fetch{done: make(chan struct{})}
-				unclaimed.parts = append(unclaimed.parts, n)
-			}
-			fetches[n] = r.fetches[k]
-		}
-		if len(unclaimed.parts) > 0 {
-			owned := make(map[uint32]*fetch, len(unclaimed.parts))
-			for _, n := range unclaimed.parts {
-				owned[n] = fetches[n]
-			}
-			r.tasks.Go(func() { r.transfer(f, &unclaimed, owned) })
-		}
-	}
-	r.mu.Unlock()
+	fetches := r.startFetches(req)
 	fetched := make(map[uint32][]*media.Chunk, len(fetches))
 	for n, item := range fetches {
 		select {
@@ -139,6 +124,37 @@ func (r *Relay) load(ctx context.Context, req *partsRequest) map[uint32][]*media
 		}
 	}
 	return fetched
+}
+
+// startFetches returns the fetch of each requested part, by part number. It starts one transfer for
+// the parts that no other request is fetching yet. The result is empty if the relay is closed or
+// does not follow the stream.
+func (r *Relay) startFetches(req *partsRequest) map[uint32]*fetch {
+	fetches := map[uint32]*fetch{}
+	unclaimed := *req
+	unclaimed.parts = nil
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	f := r.follows[req.live]
+	if f == nil || r.closed {
+		return fetches
+	}
+	for _, n := range req.parts[:min(len(req.parts), maxParts)] {
+		k := partKey{req.live, req.rendition, req.epoch, req.segment, n}
+		if r.fetches[k] == nil {
+			r.fetches[k] = &fetch{done: make(chan struct{})}
+			unclaimed.parts = append(unclaimed.parts, n)
+		}
+		fetches[n] = r.fetches[k]
+	}
+	if len(unclaimed.parts) > 0 {
+		owned := make(map[uint32]*fetch, len(unclaimed.parts))
+		for _, n := range unclaimed.parts {
+			owned[n] = fetches[n]
+		}
+		r.tasks.Go(func() { r.transfer(f, &unclaimed, owned) })
+	}
+	return fetches
 }
 
 // transfer fetches parts from the stream's current source, or from other nodes that may have them.
@@ -158,24 +174,30 @@ func (r *Relay) transfer(f *followedStream, req *partsRequest, wanted map[uint32
 		return
 	}
 	defer f.fetchSlots.release()
-	r.mu.Lock()
-	// Ask the current source first, if there is one, and then the other possible sources.
-	nodes := []string{f.source}
-	if f.source == "" {
-		nodes = nil
-	}
-	r.mu.Unlock()
-	others, _ := r.sources(req.live)
-	for _, n := range others {
-		if !slices.Contains(nodes, n) {
-			nodes = append(nodes, n)
-		}
-	}
+	nodes := r.fetchSources(f, req.live)
 	s, ok := r.Hub.Stream(req.live)
 	if !ok {
 		return
 	}
 	r.fetchFromAny(ctx, nodes, s, req, wanted)
+}
+
+// fetchSources returns the nodes to ask for a stream's parts: its current source, if there is one,
+// and then the other possible sources.
+func (r *Relay) fetchSources(f *followedStream, id media.LiveID) []string {
+	var nodes []string
+	r.mu.Lock()
+	if f.source != "" {
+		nodes = append(nodes, f.source)
+	}
+	r.mu.Unlock()
+	others, _ := r.sources(id)
+	for _, n := range others {
+		if !slices.Contains(nodes, n) {
+			nodes = append(nodes, n)
+		}
+	}
+	return nodes
 }
 
 // fetchFromAny requests parts from each node in turn. It asks the next node when a request ends
@@ -189,14 +211,16 @@ func (r *Relay) fetchFromAny(ctx context.Context, nodes []string, s *live.Stream
 	// Each time the hedge timer fires, the next node is asked. Setting it to 0 asks that node at once.
 	hedge := time.NewTimer(0)
 	defer hedge.Stop()
-	for inFlight, nextNode := 0, 0; inFlight > 0 || nextNode < len(nodes); {
+	isMissing := func(n uint32) bool { return wanted[n].chunks == nil }
+	inFlight, nextNode := 0, 0
+	for inFlight > 0 || nextNode < len(nodes) {
 		select {
 		case <-hedge.C:
 			if nextNode == len(nodes) {
 				continue
 			}
 			remaining := *req
-			remaining.parts = slices.DeleteFunc(slices.Clone(req.parts), func(n uint32) bool { return wanted[n].chunks != nil })
+			remaining.parts = slices.DeleteFunc(slices.Clone(req.parts), func(n uint32) bool { return !isMissing(n) })
 			node := nodes[nextNode]
 			wg.Go(func() {
 				err := r.request(ctx, node, s, &remaining, arrivals)
@@ -207,13 +231,14 @@ func (r *Relay) fetchFromAny(ctx context.Context, nodes []string, s *live.Stream
 				r.recordResult(req, node, err)
 				done <- struct{}{}
 			})
-			inFlight, nextNode = inFlight+1, nextNode+1
+			inFlight++
+			nextNode++
 			hedge.Reset(hedgeDelay)
 		case item := <-arrivals:
-			if item.chunks != nil && wanted[item.number].chunks == nil {
+			if item.chunks != nil && isMissing(item.number) {
 				wanted[item.number].chunks = item.chunks
 			}
-			if !slices.ContainsFunc(req.parts, func(n uint32) bool { return wanted[n].chunks == nil }) {
+			if !slices.ContainsFunc(req.parts, isMissing) {
 				return
 			}
 			hedge.Reset(hedgeDelay)
@@ -337,102 +362,4 @@ func (r *Relay) readPart(br *bufio.Reader, req *partsRequest, p *media.Part, cou
 	}
 	r.metrics.received.Add(float64(size))
 	return chunks, nil
-}
-
-// backfill fetches the missing media of a stream of which this node keeps a complete copy as its
-// standby (see Relay.Hold), newest first. It fetches one segment at a time so as not to delay
-// viewers' requests.
-func (f *followedStream) backfill(ctx context.Context) {
-	for range retry.Every(ctx, sourceCheckInterval) {
-		s, ok := f.relay.Hub.Stream(f.id)
-		if !ok || !f.isHeld() {
-			continue
-		}
-		for _, id := range s.Renditions() {
-			if req := newestMissing(f.id, s.Window(id)); req != nil && !s.Withheld(id) {
-				f.relay.load(ctx, req)
-				break
-			}
-		}
-	}
-}
-
-// newestMissing returns a request for the missing parts of the newest segment that has any, or nil.
-func newestMissing(id media.LiveID, w *live.Window) *partsRequest {
-	if w == nil {
-		return nil
-	}
-	for seg := w.Last(); seg != nil; seg = w.Segment(seg.Number - 1) {
-		if !seg.Absent() {
-			continue
-		}
-		req := &partsRequest{live: id, rendition: w.Rendition, epoch: seg.Init.Epoch, segment: seg.Number}
-		for n, p := range seg.Parts {
-			if p.Absent() {
-				req.parts = append(req.parts, uint32(n))
-			}
-		}
-		return req
-	}
-	return nil
-}
-
-// prioritySemaphore is a semaphore that admits the waiter with the highest priority first. Fetches
-// use the segment number as their priority, so the newest media is fetched first.
-type prioritySemaphore struct {
-	mu      sync.Mutex
-	free    int
-	waiting []*waiter
-}
-
-type waiter struct {
-	priority uint64
-	admitted chan struct{}
-}
-
-func newPrioritySemaphore(n int) *prioritySemaphore { return &prioritySemaphore{free: n} }
-
-// acquire waits for a free slot. It returns false if ctx ends first.
-func (s *prioritySemaphore) acquire(ctx context.Context, priority uint64) bool {
-	s.mu.Lock()
-	if s.free > 0 {
-		s.free--
-		s.mu.Unlock()
-		return true
-	}
-	item := &waiter{priority, make(chan struct{})}
-	s.waiting = append(s.waiting, item)
-	s.mu.Unlock()
-	select {
-	case <-item.admitted:
-		return true
-	case <-ctx.Done():
-	}
-	s.mu.Lock()
-	at := slices.Index(s.waiting, item)
-	if at >= 0 {
-		s.waiting = slices.Delete(s.waiting, at, at+1)
-	}
-	s.mu.Unlock()
-	if at < 0 { // admitted just as ctx ended
-		s.release()
-	}
-	return false
-}
-
-func (s *prioritySemaphore) release() {
-	s.mu.Lock()
-	defer s.mu.Unlock()
-	if len(s.waiting) == 0 {
-		s.free++
-		return
-	}
-	best := 0
-	for i, w := range s.waiting {
-		if w.priority > s.waiting[best].priority {
-			best = i
-		}
-	}
-	close(s.waiting[best].admitted)
-	s.waiting = slices.Delete(s.waiting, best, best+1)
 }

@@ -77,7 +77,8 @@ func (f *followedStream) run() {
 		pause := retryDelay
 		if isIngest {
 			f.setPlayout(nil)
-			f.lastSourceAt, f.endedAt, pause = time.Now(), time.Time{}, sourceCheckInterval
+			f.lastSourceAt, f.endedAt = time.Now(), time.Time{}
+			pause = sourceCheckInterval
 		} else if f.trySources(nodes) {
 			pause = 0 // a working source was lost; another may be ready now
 		} else if len(nodes) == 0 {
@@ -145,7 +146,8 @@ func (f *followedStream) removeIfDone() bool {
 		f.endedAt = time.Time{}
 	}
 	// A stream expires lingerTimeout after it has ended, or after it last had a source.
-	expired := !f.endedAt.IsZero() && now.Sub(f.endedAt) > lingerTimeout || now.Sub(f.lastSourceAt) > lingerTimeout
+	endedLongAgo := !f.endedAt.IsZero() && now.Sub(f.endedAt) > lingerTimeout
+	expired := endedLongAgo || now.Sub(f.lastSourceAt) > lingerTimeout
 	neverStarted := f.stream == nil && now.Sub(f.lastSourceAt) > setupTimeout
 	f.relay.mu.Lock()
 	defer f.relay.mu.Unlock()

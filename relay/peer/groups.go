@@ -6,7 +6,11 @@ import (
 	"math"
 
 	"shoal/internal/live"
+	"shoal/internal/media"
 )
+
+// A group is a rendition's segments from one keyframe to the next. Playlists without parts list
+// each group as one merged segment.
 
 // snapshot writes a snapshot. The snapshot's segment groups (see live.Group) are sent first, in the
 // body of a heartbeat frame. This keeps the first release compatible: it ignores the body of a
@@ -26,22 +30,39 @@ func appendGroups(b []byte, snap *live.Snapshot) []byte {
 	b = binary.AppendUvarint(b, snap.Position.Omitted.Discontinuities)
 	b = binary.AppendUvarint(b, uint64(len(snap.Groups)))
 	for _, g := range snap.Groups {
-		for _, v := range [...]uint64{g.Sequence, g.First, uint64(g.Count), uint64(g.Target), uint64(g.InitIndex)} {
-			b = binary.AppendUvarint(b, v)
-		}
-		b = appendFlag(appendEpoch(appendEpoch(b, g.Epoch), g.InitEpoch), g.Extensible)
-		b = binary.AppendUvarint(appendFlag(b, g.Seamless), g.Omitted)
+		b = appendGroup(b, g)
 		for i := range snap.Renditions {
-			var hash []byte
-			if m := g.Merge(snap.Renditions[i].Segments); m != nil && g.Count > 1 {
-				if sum, ok := m.SHA256(); ok {
-					hash = sum[:]
-				}
-			}
-			b = appendBytes(b, hash)
+			b = appendBytes(b, mergedHash(g, snap.Renditions[i].Segments))
 		}
 	}
 	return b
+}
+
+func appendGroup(b []byte, g live.Group) []byte {
+	b = binary.AppendUvarint(b, g.Sequence)
+	b = binary.AppendUvarint(b, g.First)
+	b = binary.AppendUvarint(b, uint64(g.Count))
+	b = binary.AppendUvarint(b, uint64(g.Target))
+	b = binary.AppendUvarint(b, uint64(g.InitIndex))
+	b = appendEpoch(b, g.Epoch)
+	b = appendEpoch(b, g.InitEpoch)
+	b = appendFlag(b, g.Extensible)
+	b = appendFlag(b, g.Seamless)
+	return binary.AppendUvarint(b, g.Omitted)
+}
+
+// mergedHash returns the hash of a group's merged segment in one rendition. It returns nil if the
+// hash is unknown, or if the group has only one segment.
+func mergedHash(g live.Group, segments []*media.Segment) []byte {
+	merged := g.Merge(segments)
+	if merged == nil || g.Count <= 1 {
+		return nil
+	}
+	sum, ok := merged.SHA256()
+	if !ok {
+		return nil
+	}
+	return sum[:]
 }
 
 // readGroups adds the groups encoded by appendGroups to a snapshot. The input is empty if the
@@ -56,24 +77,38 @@ func readGroups(snap *live.Snapshot, b []byte) error {
 	snap.Position.Omitted.Discontinuities = r.number(math.MaxInt64)
 	var previousEnd uint64
 	for range r.count(maxSegments) {
-		g := live.Group{
-			Sequence: r.number(math.MaxInt64), First: r.number(math.MaxInt64), Count: uint32(r.number(live.MaxGroupSegments)),
-			Target: r.duration(live.MaxGroupSegments * maxSegmentDuration), InitIndex: uint32(r.number(math.MaxUint32)),
-			Epoch: r.epoch(), InitEpoch: r.epoch(), Extensible: r.flag(),
-			Seamless: r.flag(), Omitted: r.number(math.MaxInt64),
-		}
+		g := r.group()
 		if g.Count == 0 || g.First < previousEnd {
 			r.fail()
 			break
 		}
 		for i := range snap.Renditions {
-			if sum := r.bytes(sha256.Size); len(sum) == sha256.Size {
-				if m := g.Merge(snap.Renditions[i].Segments); m != nil {
-					m.SetSHA256([sha256.Size]byte(sum))
-				}
+			sum := r.bytes(sha256.Size)
+			if len(sum) != sha256.Size {
+				continue
+			}
+			if m := g.Merge(snap.Renditions[i].Segments); m != nil {
+				m.SetSHA256([sha256.Size]byte(sum))
 			}
 		}
-		snap.Groups, previousEnd = append(snap.Groups, g), g.End()
+		snap.Groups = append(snap.Groups, g)
+		previousEnd = g.End()
 	}
 	return r.end("segment groups")
+}
+
+// group decodes the output of appendGroup.
+func (r *reader) group() live.Group {
+	return live.Group{
+		Sequence:   r.number(math.MaxInt64),
+		First:      r.number(math.MaxInt64),
+		Count:      uint32(r.number(live.MaxGroupSegments)),
+		Target:     r.duration(live.MaxGroupSegments * maxSegmentDuration),
+		InitIndex:  uint32(r.number(math.MaxUint32)),
+		Epoch:      r.epoch(),
+		InitEpoch:  r.epoch(),
+		Extensible: r.flag(),
+		Seamless:   r.flag(),
+		Omitted:    r.number(math.MaxInt64),
+	}
 }

@@ -134,34 +134,17 @@ func (f *followedStream) useParents(
 // digest gets its true arrival time even while the consumer is waiting for a chunk. A parent's
 // delays therefore cannot add up unnoticed.
 func (d *digestResolver) readSource(conn *upstreamConn) {
-	var ackedBytes uint64
-	// requestedPrompt is true if the last request asked for digests without batching, which a
-	// follower with children needs. Whether it has children is looked up again only on heartbeats.
-	for digestsRequested, requestedPrompt := false, false; ; {
+	var state sourceState
+	for {
 		kind, body, err := conn.read()
-		hasChildren := requestedPrompt
+		// Whether this follower has children is looked up again only on heartbeats.
+		hasChildren := state.requestedPrompt
 		if kind == heartbeatFrame {
 			parent, _ := d.parents.Parent(d.live)
 			hasChildren = parent.Forwarded
 		}
-		// Once the parent has passed its trial, ask the source for digests. Ask again whenever this
-		// follower gains or loses children, because that decides whether digests may be batched.
-		if err == nil && (!digestsRequested || hasChildren != requestedPrompt) && d.feed.Load().isProven() {
-			digestsRequested, requestedPrompt = true, hasChildren
-			conn.ackedAt = time.Time{} // makes the acknowledgement below due, so that it flushes
-			var request []byte
-			if requestedPrompt {
-				request = []byte{1} // any non-empty body asks for digests without batching
-			}
-			_ = conn.w.frame(digestsFrame, nil, request) // sent with the acknowledgement
-			err = conn.sendAck()
-		} else if err == nil && (!digestsRequested || conn.receivedBytes-ackedBytes > uplink.MinWindow/4) {
-			// Digests need few acknowledgements, so they are acknowledged less often than chunks.
-			previousAckAt := conn.ackedAt
-			err = conn.sendAck()
-			if wasSent := conn.ackedAt != previousAckAt; wasSent { // sendAck sends only when one is due
-				ackedBytes = conn.receivedBytes
-			}
+		if err == nil {
+			err = d.reply(conn, &state, hasChildren)
 		}
 		select {
 		case d.frames <- arrivedFrame{kind, body, time.Now(), err}:
@@ -174,6 +157,42 @@ func (d *digestResolver) readSource(conn *upstreamConn) {
 	}
 }
 
+// sourceState records what readSource has sent to the source.
+type sourceState struct {
+	digestsRequested bool
+	// requestedPrompt is true if the last request asked for digests without batching, which a
+	// follower with children needs.
+	requestedPrompt bool
+	ackedBytes      uint64
+}
+
+// reply sends the source a request for digests or an acknowledgement, if one is due after a frame.
+func (d *digestResolver) reply(conn *upstreamConn, state *sourceState, hasChildren bool) error {
+	// Once the parent has passed its trial, ask the source for digests. Ask again whenever this
+	// follower gains or loses children, because that decides whether digests may be batched.
+	needsRequest := !state.digestsRequested || hasChildren != state.requestedPrompt
+	if needsRequest && d.feed.Load().isProven() {
+		state.digestsRequested, state.requestedPrompt = true, hasChildren
+		conn.ackedAt = time.Time{} // makes the acknowledgement below due, so that it flushes
+		var request []byte
+		if hasChildren {
+			request = []byte{1} // any non-empty body asks for digests without batching
+		}
+		_ = conn.w.frame(digestsFrame, nil, request) // sent with the acknowledgement
+		return conn.sendAck()
+	}
+	// Digests need few acknowledgements, so they are acknowledged less often than chunks.
+	if state.digestsRequested && conn.receivedBytes-state.ackedBytes <= uplink.MinWindow/4 {
+		return nil
+	}
+	previousAckAt := conn.ackedAt
+	err := conn.sendAck()
+	if wasSent := conn.ackedAt != previousAckAt; wasSent { // sendAck sends only when one is due
+		state.ackedBytes = conn.receivedBytes
+	}
+	return err
+}
+
 // next returns the source's next frame. For a digest frame, it waits for the matching chunk from
 // the parent and returns that chunk instead.
 func (d *digestResolver) next() (kind byte, body []byte, err error) {
@@ -184,12 +203,12 @@ func (d *digestResolver) next() (kind byte, body []byte, err error) {
 		return 0, nil, d.ctx.Err()
 	}
 	feed := d.feed.Load()
-	if frame.err == nil && frame.kind == chunkFrame && feed != nil {
-		// The source still sends whole chunks. Use them to test whether the parent keeps up.
-		feed.compare(digestOf(nil, frame.body), frame.at)
-	}
 	if frame.err != nil {
 		return frame.kind, frame.body, frame.err
+	}
+	if frame.kind == chunkFrame && feed != nil {
+		// The source still sends whole chunks. Use them to test whether the parent keeps up.
+		feed.compare(digestOf(nil, frame.body), frame.at)
 	}
 	if frame.kind != digestFrame {
 		return frame.kind, frame.body, nil
@@ -240,7 +259,8 @@ func (d *digestResolver) readParents(dial func(id string) (*upstreamConn, error)
 		d.feed.Store(nil)
 		// Report the parent after parentAttempts failures, or at once if it was too slow for its
 		// trial.
-		if failures++; failures == parentAttempts || errors.Is(err, errParentSlow) {
+		failures++
+		if failures == parentAttempts || errors.Is(err, errParentSlow) {
 			failures = 0
 			d.parents.Failed(parent.ID, err)
 		}

@@ -48,16 +48,7 @@ func missingSinceKeyframe(id media.LiveID, w *live.Window) (requests []*partsReq
 		return nil
 	}
 	for seg := w.Last(); seg != nil && seg.Init == w.Last().Init; seg = w.Segment(seg.Number - 1) {
-		var absent []uint32
-		foundKeyframe := false
-		for n, p := range slices.Backward(seg.Parts) {
-			if p.Absent() {
-				absent = slices.Insert(absent, 0, uint32(n))
-			}
-			if foundKeyframe = p.Independent; foundKeyframe {
-				break
-			}
-		}
+		absent, foundKeyframe := absentSinceKeyframe(seg)
 		if len(absent) > 0 {
 			requests = append(requests, &partsRequest{
 				live:      id,
@@ -72,4 +63,18 @@ func missingSinceKeyframe(id media.LiveID, w *live.Window) (requests []*partsReq
 		}
 	}
 	return nil
+}
+
+// absentSinceKeyframe returns the numbers of a segment's parts whose bytes this node lacks, from
+// the segment's last keyframe on. Without a keyframe, it covers the whole segment.
+func absentSinceKeyframe(seg *media.Segment) (absent []uint32, foundKeyframe bool) {
+	for n, p := range slices.Backward(seg.Parts) {
+		if p.Absent() {
+			absent = slices.Insert(absent, 0, uint32(n))
+		}
+		if p.Independent {
+			return absent, true
+		}
+	}
+	return absent, false
 }

@@ -71,19 +71,30 @@ func (c *upstreamConn) read() (kind byte, body []byte, err error) {
 
 // Read reads from the connection, and fails if nothing arrives in time.
 func (c *upstreamConn) Read(p []byte) (int, error) {
-	if isSource := c.timeout == 0; isSource {
-		// Retry after a timeout for as long as c.patient allows, up to maxReadTimeouts.
-		for timeouts := 1; ; timeouts++ {
-			n, err := c.readWithin(readTimeout, p)
-			if n > 0 || !errors.Is(err, os.ErrDeadlineExceeded) || timeouts == maxReadTimeouts {
-				return n, err
-			}
-			if c.patient == nil || !c.patient() || c.superseded() {
-				return n, err
-			}
+	if c.isParent() {
+		return c.readFromParent(p)
+	}
+	return c.readFromSource(p)
+}
+
+// isParent reports whether the connection leads to a parent instead of a source.
+func (c *upstreamConn) isParent() bool { return c.timeout != 0 }
+
+// readFromSource retries after a timeout for as long as c.patient allows, up to maxReadTimeouts.
+func (c *upstreamConn) readFromSource(p []byte) (int, error) {
+	for timeouts := 1; ; timeouts++ {
+		n, err := c.readWithin(readTimeout, p)
+		if n > 0 || !errors.Is(err, os.ErrDeadlineExceeded) || timeouts == maxReadTimeouts {
+			return n, err
+		}
+		if c.patient == nil || !c.patient() || c.superseded() {
+			return n, err
 		}
 	}
-	// This is a connection to a parent. After a timeout, it gets one more short read.
+}
+
+// readFromParent makes one more short read after a timeout; see pauseGrace.
+func (c *upstreamConn) readFromParent(p []byte) (int, error) {
 	if n, err := c.readWithin(c.timeout, p); n > 0 || !errors.Is(err, os.ErrDeadlineExceeded) {
 		return n, err
 	}
@@ -129,12 +140,17 @@ func (c *upstreamConn) awaitRoute(self string) ([]string, error) {
 		case kind != routeFrame:
 			return nil, errNotFound
 		}
-		hops, err := readRoute(body)
-		if err == nil && slices.Contains(hops, self) {
-			err = errLoop
-		}
-		return hops, err
+		return readLoopFreeRoute(body, self)
 	}
+}
+
+// readLoopFreeRoute decodes a hop list, and returns errLoop if it includes this node.
+func readLoopFreeRoute(body []byte, self string) ([]string, error) {
+	hops, err := readRoute(body)
+	if err == nil && slices.Contains(hops, self) {
+		err = errLoop
+	}
+	return hops, err
 }
 
 // canSupply reports whether a node can supply the stream.
@@ -189,7 +205,8 @@ func (f *followedStream) relayFrom(source string) (received bool, err error) {
 		parentRequest := &streamRequest{live: f.id, path: path} // no position: start at the live edge
 		stopParents := f.useParents(ctx, conn, media.Main, liveFrame, parentRequest.append)
 		defer stopParents()
-		received, err = f.receiveFrames(conn, source, req.from, &alternateFollower{followed: f, source: source, ctx: ctx, tasks: &wg})
+		alternates := &alternateFollower{followed: f, source: source, ctx: ctx, tasks: &wg}
+		received, err = f.receiveFrames(conn, source, req.from, alternates)
 	}
 	// If watchSource has closed the connection, report its reason instead of the resulting read error.
 	if cause := context.Cause(ctx); cause != nil && !errors.Is(cause, context.Canceled) {
@@ -221,10 +238,7 @@ func (f *followedStream) receiveFrames(
 			}
 			alternates.start(readAlternates(body))
 		case routeFrame:
-			hops, err := readRoute(body)
-			if err == nil && slices.Contains(hops, f.relay.Self) {
-				err = errLoop
-			}
+			hops, err := readLoopFreeRoute(body, f.relay.Self)
 			if err != nil {
 				return received, err
 			}
@@ -267,10 +281,13 @@ func (c *upstreamConn) acknowledge() error {
 // buffered, it waits up to ackInterval longer, so that one acknowledgement covers those frames too.
 func (c *upstreamConn) sendAck() error {
 	now, interval := time.Now(), ackInterval
-	if isParent := c.timeout != 0; isParent {
+	if c.isParent() {
 		interval = parentAckInterval
 	}
-	if since := now.Sub(c.ackedAt); since < interval || c.r.Buffered() > 0 && since < interval+ackInterval {
+	if c.r.Buffered() > 0 {
+		interval += ackInterval
+	}
+	if now.Sub(c.ackedAt) < interval {
 		return nil
 	}
 	c.ackedAt = now

@@ -46,17 +46,23 @@ func (r *reader) renditionList(init *media.Init) {
 		if !isAlternate(id) {
 			continue
 		}
-		alt := media.Rendition{ID: id, PartTarget: r.duration(maxPartTarget)}
-		for range r.count(maxTracks) {
-			track := uint32(r.number(math.MaxUint32))
-			if !slices.ContainsFunc(init.Tracks, func(t media.Track) bool { return t.ID == track }) {
-				r.fail()
-			}
-			alt.Tracks = append(alt.Tracks, track)
-		}
-		if alt.PartTarget == 0 || len(alt.Tracks) == 0 || len(init.Data[id]) == 0 {
-			r.fail()
-		}
+		alt := r.alternateRendition(id, init)
 		init.Alternates = append(init.Alternates, alt)
 	}
+}
+
+// alternateRendition decodes an alternate's part target and track IDs, and checks them against init.
+func (r *reader) alternateRendition(id media.RenditionID, init *media.Init) media.Rendition {
+	alt := media.Rendition{ID: id, PartTarget: r.duration(maxPartTarget)}
+	for range r.count(maxTracks) {
+		track := uint32(r.number(math.MaxUint32))
+		if !slices.ContainsFunc(init.Tracks, func(t media.Track) bool { return t.ID == track }) {
+			r.fail()
+		}
+		alt.Tracks = append(alt.Tracks, track)
+	}
+	if alt.PartTarget == 0 || len(alt.Tracks) == 0 || len(init.Data[id]) == 0 {
+		r.fail()
+	}
+	return alt
 }

@@ -46,14 +46,15 @@ func (snd *sender) readAcks(br *bufio.Reader) {
 	defer close(snd.disconnected)
 	for {
 		kind, body, err := snd.guest.readFrame(br)
+		if err != nil {
+			return
+		}
 		// A request for digests that changes nothing is treated as an unexpected frame below.
-		if err == nil && kind == digestsFrame && snd.requestDigests(body) {
+		if kind == digestsFrame && snd.requestDigests(body) {
 			continue
 		}
-		if err == nil && kind != ackFrame {
-			err = snd.guest.check(fmt.Errorf("%w: unexpected frame %q", errFrame, kind))
-		}
-		if err != nil {
+		if kind != ackFrame {
+			_ = snd.guest.check(fmt.Errorf("%w: unexpected frame %q", errFrame, kind)) // rejects a guest
 			return
 		}
 		rd := &reader{b: body}
@@ -177,7 +178,8 @@ func (snd *sender) keepAlive() bool {
 	hops := snd.relay.hops(snd.followed)
 	// There is a loop if this node gets the stream from the follower, directly or through other
 	// nodes.
-	loop := slices.Contains(hops, snd.node) || snd.followed.source == snd.node && !snd.followed.isIngest
+	followerIsSource := snd.followed.source == snd.node && !snd.followed.isIngest
+	loop := slices.Contains(hops, snd.node) || followerIsSource
 	snd.relay.mu.Unlock()
 	if loop {
 		return false

@@ -95,13 +95,7 @@ func (r *Relay) serve(node string, c net.Conn, br *bufio.Reader, w *writer, req 
 	if !ok {
 		return false
 	}
-	defer func() {
-		r.mu.Lock()
-		f.followers = slices.Delete(f.followers, slices.Index(f.followers, node), slices.Index(f.followers, node)+1)
-		f.lastUsed = time.Now()
-		r.mu.Unlock()
-		r.metrics.followers.Dec()
-	}()
+	defer r.removeFollower(f, node)
 	r.metrics.followers.Inc()
 	snapshot, reader := s.Subscribe(req.from)
 	flow := r.Uplink.Open(uplink.FlowOptions{Node: node, Stream: req.live, Rendition: media.Main})
@@ -158,23 +152,11 @@ func (r *Relay) awaitStream(c net.Conn, w *writer, req *streamRequest) (*live.St
 	if nodes, isIngest := r.sources(req.live); isIngest || len(nodes) == 0 {
 		return nil, false
 	}
-	r.mu.Lock()
-	if r.closed {
-		r.mu.Unlock()
+	f, ok := r.addWaitingPath(req)
+	if !ok {
 		return nil, false
 	}
-	f := r.ensureFollowed(req.live)
-	if slices.Contains(req.path, f.source) {
-		r.mu.Unlock()
-		return nil, false // the two nodes would wait for each other
-	}
-	f.waiting = append(f.waiting, req.path...)
-	r.mu.Unlock()
-	defer func() {
-		r.mu.Lock()
-		defer r.mu.Unlock()
-		f.waiting = slices.DeleteFunc(f.waiting, func(n string) bool { return slices.Contains(req.path, n) })
-	}()
+	defer r.removeWaitingPath(f, req)
 	timeout := time.NewTimer(upstreamWait)
 	defer timeout.Stop()
 	tick := time.NewTicker(heartbeatInterval)
@@ -205,6 +187,29 @@ func (r *Relay) awaitStream(c net.Conn, w *writer, req *streamRequest) (*live.St
 	}
 }
 
+// addWaitingPath follows the requested stream, and records that the nodes on the request's path are
+// waiting for it. It returns false if the relay is closed or if waiting would form a loop.
+func (r *Relay) addWaitingPath(req *streamRequest) (*followedStream, bool) {
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	if r.closed {
+		return nil, false
+	}
+	f := r.ensureFollowed(req.live)
+	if slices.Contains(req.path, f.source) {
+		return nil, false // the two nodes would wait for each other
+	}
+	f.waiting = append(f.waiting, req.path...)
+	return f, true
+}
+
+// removeWaitingPath undoes addWaitingPath.
+func (r *Relay) removeWaitingPath(f *followedStream, req *streamRequest) {
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	f.waiting = slices.DeleteFunc(f.waiting, func(n string) bool { return slices.Contains(req.path, n) })
+}
+
 // addFollower registers node as a follower and returns the hop list to send to it. It returns false
 // if the relay is closed or if serving the node would form a loop.
 func (r *Relay) addFollower(node string, req *streamRequest) (f *followedStream, hops []string, ok bool) {
@@ -225,6 +230,16 @@ func (r *Relay) addFollower(node string, req *streamRequest) (f *followedStream,
 	}
 	f.followers = append(f.followers, node)
 	return f, hops, true
+}
+
+// removeFollower undoes addFollower, and stops counting the follower in the metrics.
+func (r *Relay) removeFollower(f *followedStream, node string) {
+	r.mu.Lock()
+	i := slices.Index(f.followers, node)
+	f.followers = slices.Delete(f.followers, i, i+1)
+	f.lastUsed = time.Now()
+	r.mu.Unlock()
+	r.metrics.followers.Dec()
 }
 
 // hops returns the nodes that a stream passes through on its way to a follower, starting with this
@@ -256,20 +271,29 @@ func (r *Relay) sendParts(c net.Conn, w *writer, req *partsRequest, follower *gu
 		}
 		p := seg.Parts[n]
 		_ = c.SetWriteDeadline(time.Now().Add(writeTimeout))
-		err := w.frame(partFrame, func(b []byte) []byte {
-			return binary.AppendUvarint(binary.AppendUvarint(b, uint64(n)), uint64(len(p.Chunks)))
-		}, nil)
-		for _, c := range p.Chunks {
-			if err == nil {
-				err = w.chunk(c)
-			}
-		}
-		if err != nil {
+		if writePart(w, n, p) != nil {
 			return true
 		}
 		r.metrics.sent.Add(float64(p.Size))
 	}
 	return true
+}
+
+// writePart writes a frame with the part's number and chunk count, followed by its chunks.
+func writePart(w *writer, number uint32, p *media.Part) error {
+	appendHeader := func(b []byte) []byte {
+		b = binary.AppendUvarint(b, uint64(number))
+		return binary.AppendUvarint(b, uint64(len(p.Chunks)))
+	}
+	if err := w.frame(partFrame, appendHeader, nil); err != nil {
+		return err
+	}
+	for _, c := range p.Chunks {
+		if err := w.chunk(c); err != nil {
+			return err
+		}
+	}
+	return nil
 }
 
 // findSegment returns the segment that a request refers to, or nil if it is not in the window.
