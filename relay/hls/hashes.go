@@ -48,19 +48,7 @@ func (s *Server) answerHashes(ctx context.Context, t *target) Answer {
 		// the derived files, which are MPEG-TS segments and fillers (placeholders for a break).
 		missing, b = appendMergedHashes(missing, b, w)
 		b = s.appendDerivedHashes(hashCtx, b, stream, w)
-		for seg := w.Last(); seg != nil; seg = w.Segment(seg.Number - 1) {
-			if !seg.Complete || seg.Size == 0 {
-				continue
-			}
-			name := m3u8.Name{Sort: m3u8.SegmentFile, Rendition: r, Epoch: seg.Init.Epoch, Number: seg.Number}
-			if sum, ok := seg.SHA256(); ok {
-				b = AppendHash(b, name, &sum)
-			} else if seg.Number >= w.First().Number && !seg.Dropped() {
-				// Fetch a segment for its hash only if the playlist still lists it, and if it was not
-				// dropped for being too much for the link between the nodes.
-				missing = append(missing, missingSegment{seg, name})
-			}
-		}
+		missing, b = appendSegmentHashes(missing, b, r, w)
 	}
 	b = s.appendFetchedHashes(ctx, b, stream, missing)
 	if len(b) == 1 { // only the opening brace
@@ -74,6 +62,25 @@ func (s *Server) answerHashes(ctx context.Context, t *target) Answer {
 		Body:          bytesBody(b),
 		kind:          t.kind,
 	}
+}
+
+// appendSegmentHashes appends the known hashes of a rendition's complete segments to b. It adds the
+// segments that should be fetched for their hash to missing.
+func appendSegmentHashes(missing []missingSegment, b []byte, r media.RenditionID, w *live.Window) ([]missingSegment, []byte) {
+	for seg := w.Last(); seg != nil; seg = w.Segment(seg.Number - 1) {
+		if !seg.Complete || seg.Size == 0 {
+			continue
+		}
+		name := m3u8.Name{Sort: m3u8.SegmentFile, Rendition: r, Epoch: seg.Init.Epoch, Number: seg.Number}
+		if sum, ok := seg.SHA256(); ok {
+			b = AppendHash(b, name, &sum)
+		} else if seg.Number >= w.First().Number && !seg.Dropped() {
+			// Fetch a segment for its hash only if the playlist still lists it, and if it was not
+			// dropped for being too much for the link between the nodes.
+			missing = append(missing, missingSegment{seg, name})
+		}
+	}
+	return missing, b
 }
 
 // missingSegment is a segment for which this node has neither the bytes nor the hash.

@@ -88,23 +88,23 @@ func (rd *renderer) playlist(p *playlistCache, s *live.Stream, w *live.Window, f
 	if form == noPartsDeltaForm && !m3u8.CanSkip(w) {
 		form = noPartsForm
 	}
-	var r *pathwayList
+	var pathways *pathwayList
 	if form.isMaster() {
-		r = rd.steer.livePathways(secure)
+		pathways = rd.steer.livePathways(secure)
 	}
-	if t := p.texts[form][boolIndex(gzip)].Load(); t != nil && t.pathways == r {
+	if t := p.texts[form][boolIndex(gzip)].Load(); t != nil && t.pathways == pathways {
 		return t
 	}
 	p.mu.Lock()
 	defer p.mu.Unlock()
-	plain := p.getOrRender(form, false, r, func() []byte {
+	plain := p.getOrRender(form, false, pathways, func() []byte {
 		defer rd.metrics.timeRender(time.Now())
-		return rd.render(s, w, form, r)
+		return rd.render(s, w, form, pathways)
 	})
 	if !gzip || len(plain.data) == 0 {
 		return plain
 	}
-	return p.getOrRender(form, true, r, func() []byte {
+	return p.getOrRender(form, true, pathways, func() []byte {
 		defer rd.metrics.timeCompress(time.Now())
 		return rd.gzip.Compress(plain.data)
 	})
@@ -123,32 +123,45 @@ func (p *playlistCache) getOrRender(form playlistForm, gzip bool, pathways *path
 }
 
 // render renders a playlist. The result is empty if that playlist does not exist yet.
-func (rd *renderer) render(s *live.Stream, w *live.Window, form playlistForm, r *pathwayList) []byte {
+func (rd *renderer) render(s *live.Stream, w *live.Window, form playlistForm, pathways *pathwayList) []byte {
 	if form == classicForm {
 		text, _ := m3u8.AppendClassic(make([]byte, 0, estimateSize(w, false)), w)
 		return text
 	}
 	if form.isMaster() {
-		variants := describeVariants(s, arrivingVariants(s, w), func(r media.RenditionID) string {
-			switch form {
-			case classicMasterForm, classicVideoMasterForm:
-				return mediaPlaylistName(r, true)
-			case rewindMasterForm:
-				return mediaPlaylistName(r, true) + "?" + m3u8.RewindQuery
-			}
-			rendition, ok := w.Last().Init.Rendition(r)
-			if !ok {
-				// This is an alternate (a lower quality), which shares the main rendition's
-				// part target.
-				rendition.ID = r
-			}
-			return variantURI(w.Last().Init, rendition)
-		})
-		if form == videoMasterForm || form == classicVideoMasterForm {
-			variants = m3u8.WithoutAudioOnly(variants)
-		}
-		return r.appendMaster(s.ID(), variants)
+		return renderMaster(s, w, form, pathways)
 	}
+	return rd.renderLowLatency(s, w, form)
+}
+
+func renderMaster(s *live.Stream, w *live.Window, form playlistForm, pathways *pathwayList) []byte {
+	uri := func(r media.RenditionID) string { return uriInMaster(w, form, r) }
+	variants := describeVariants(s, arrivingVariants(s, w), uri)
+	if form == videoMasterForm || form == classicVideoMasterForm {
+		variants = m3u8.WithoutAudioOnly(variants)
+	}
+	return pathways.appendMaster(s.ID(), variants)
+}
+
+// uriInMaster returns the URI under which a master playlist of the given form lists a rendition.
+func uriInMaster(w *live.Window, form playlistForm, r media.RenditionID) string {
+	switch form {
+	case classicMasterForm, classicVideoMasterForm:
+		return mediaPlaylistName(r, true)
+	case rewindMasterForm:
+		return mediaPlaylistName(r, true) + "?" + m3u8.RewindQuery
+	}
+	rendition, ok := w.Last().Init.Rendition(r)
+	if !ok {
+		// This is an alternate (a lower quality), which shares the main rendition's
+		// part target.
+		rendition.ID = r
+	}
+	return variantURI(w.Last().Init, rendition)
+}
+
+// renderLowLatency renders a rendition's low-latency playlist, in full or as a delta playlist.
+func (rd *renderer) renderLowLatency(s *live.Stream, w *live.Window, form playlistForm) []byte {
 	var buf [1]m3u8.RenditionReport
 	m := m3u8.MediaPlaylist{
 		Window:           w,
@@ -212,9 +225,12 @@ func appendRenditionReports(dst []m3u8.RenditionReport, s *live.Stream, w *live.
 			continue
 		}
 		otherWindow := s.Window(r.ID)
-		// Skip a rendition that has no media yet. A rendition that is listed without parts has
-		// nothing to report until its first segment is complete.
-		if otherWindow == nil || partsTooLong(init, r) && !otherWindow.First().Complete {
+		if otherWindow == nil {
+			continue // the rendition has no media yet
+		}
+		// A rendition that is listed without parts has nothing to report until its first segment is
+		// complete.
+		if partsTooLong(init, r) && !otherWindow.First().Complete {
 			continue
 		}
 		last := otherWindow.Last()

@@ -123,25 +123,37 @@ func parseRequest(req *Request) (t target, refused *refusal) {
 	case strings.HasSuffix(file, playlistSuffix) && strings.IndexByte(file, '-') < 0 && file != rewindFile:
 		// This is a rendition's low-latency playlist. Names with a hyphen and rewindFile are not
 		// served from memory. They get noFile, so that the archive (relay/vod) can serve them.
-		t.kind, t.form = playlistKind, fullForm
 		t.rendition = media.RenditionID(file[:len(file)-len(playlistSuffix)])
-		if t.directives, refused = parseDirectives(req.Query); refused != nil {
+		if refused := t.parseLowLatencyQuery(req.Query); refused != nil {
 			return t, refused
-		}
-		if t.skip {
-			t.kind, t.form = deltaKind, deltaForm
-		}
-		if t.noParts {
-			t.form, t.part = noPartsForm, -1 // -1 ignores _HLS_part, because no parts are listed
-			if t.skip {
-				t.form = noPartsDeltaForm
-			}
 		}
 	default:
 		return t, noFile
 	}
 	t.gzip = AcceptsGzip(req.AcceptEncoding)
 	return t, nil
+}
+
+// parseLowLatencyQuery sets the directives of a request for a low-latency playlist, and the kind
+// and form that they select.
+func (t *target) parseLowLatencyQuery(query string) (refused *refusal) {
+	t.kind, t.form = playlistKind, fullForm
+	t.directives, refused = parseDirectives(query)
+	if refused != nil {
+		return refused
+	}
+	switch {
+	case t.skip && t.noParts:
+		t.kind, t.form = deltaKind, noPartsDeltaForm
+	case t.skip:
+		t.kind, t.form = deltaKind, deltaForm
+	case t.noParts:
+		t.form = noPartsForm
+	}
+	if t.noParts {
+		t.part = -1 // ignore _HLS_part, because no parts are listed
+	}
+	return nil
 }
 
 // splitPath splits a path into a stream ID and a file name. The UUID is not normalized, so only its

@@ -235,20 +235,20 @@ func archiveFallback(r *refusal, t *target) Answer {
 
 // playlist responds with a playlist, or returns wait == true if the playlist does not yet list the
 // requested segment or part.
-func (s *Server) playlist(t *target, r *streamState, stream *live.Stream, w *live.Window) (_ Answer, wait bool) {
+func (s *Server) playlist(t *target, state *streamState, stream *live.Stream, w *live.Window) (_ Answer, wait bool) {
 	if w.Dropped {
 		return renditionDropped.answer(t.kind), false
 	}
-	cache := &currentPlaylistFields
+	fields := &currentPlaylistFields
 	if t.hasMSN {
-		cache = &versionedPlaylistFields
+		fields = &versionedPlaylistFields
 		switch hasPart := w.Has(t.segment, t.part); {
 		case w.Ended:
 			// Directives are ignored once the stream has ended (draft-pantos-hls-rfc8216bis,
 			// section 6.2.5.2). The requested segment may still appear if the stream resumes, so
 			// the response must not be cached for long.
 			if !hasPart {
-				cache = &briefPlaylistFields
+				fields = &briefPlaylistFields
 			}
 		case t.segment > w.Last().Number+2: // the limit that section 6.2.5.2 sets
 			return tooFarAhead.answer(t.kind), false
@@ -259,16 +259,17 @@ func (s *Server) playlist(t *target, r *streamState, stream *live.Stream, w *liv
 			return Answer{}, true
 		}
 	}
-	p := r.cacheFor(w)
-	for p == nil { // another request has already served a newer window
-		if w = AdmittedWindow(s.gate, stream, t.rendition); w == nil {
+	cache := state.cacheFor(w)
+	for cache == nil { // another request has already served a newer window
+		w = AdmittedWindow(s.gate, stream, t.rendition)
+		if w == nil {
 			return renditionDropped.answer(t.kind), false
 		}
-		p = r.cacheFor(w)
+		cache = state.cacheFor(w)
 	}
 	// answerWithToken needs the plain text, and compresses it after it has inserted the token.
 	wantsGzipped := t.gzip && t.token == ""
-	text := s.renderer.playlist(p, stream, w, t.form, wantsGzipped, t.secure)
+	text := s.renderer.playlist(cache, stream, w, t.form, wantsGzipped, t.secure)
 	if len(text.data) == 0 {
 		// A playlist without parts waits for its first segment.
 		return noMediaYet.answer(t.kind), !w.Ended
@@ -281,8 +282,11 @@ func (s *Server) playlist(t *target, r *streamState, stream *live.Stream, w *liv
 		return s.renderer.answerWithToken(t, text), false
 	}
 	return Answer{
-		Status: http.StatusOK, Fields: cache.forEncoding(t.gzip), ContentLength: text.contentLength,
-		Body: bytesBody(text.data), kind: t.kind,
+		Status:        http.StatusOK,
+		Fields:        fields.forEncoding(t.gzip),
+		ContentLength: text.contentLength,
+		Body:          bytesBody(text.data),
+		kind:          t.kind,
 	}, false
 }
 
@@ -300,7 +304,8 @@ func (s *Server) part(t *target, w *live.Window) (_ Answer, wait bool) {
 	}
 	// Wait only for the part that the preload hint announces, and only while the rendition
 	// continues.
-	if !w.Ended && !w.Dropped && n.Number == w.HintSegment && n.Part == w.HintPart && n.Epoch == w.Last().Init.Epoch {
+	isHinted := n.Number == w.HintSegment && n.Part == w.HintPart
+	if !w.Ended && !w.Dropped && isHinted && n.Epoch == w.Last().Init.Epoch {
 		return Answer{}, true
 	}
 	return notOnNode.answer(t.kind), false
@@ -329,7 +334,8 @@ func notLocal(t *target, seg *media.Segment, w *live.Window) Answer {
 	// A dropped segment did not fit through the link between the nodes. Do not try the archive for it,
 	// because the archive would forward the request over that same link.
 	a.tryArchive = a.tryArchive && !seg.Dropped()
-	a.onOtherNode, a.audioOnly = true, fieldsFor(seg.Init, w.Rendition) == &audioFields
+	a.onOtherNode = true
+	a.audioOnly = fieldsFor(seg.Init, w.Rendition) == &audioFields
 	return a
 }
 

@@ -101,15 +101,14 @@ func (st *Steering) candidates(show *SteeringInput) []candidate {
 		if !m3u8.IsPathwayID(p.ID) {
 			continue
 		}
-		u, err := url.Parse(p.URL)
-		valid := err == nil && httpd.IsHost(u.Host) && u.User == nil &&
-			strings.Trim(u.Path, "/") == "" && u.RawQuery == "" && u.Fragment == ""
-		if valid && (u.Scheme == "http" || u.Scheme == "https") {
+		pathwayScheme := originScheme(p.URL)
+		if pathwayScheme == "http" || pathwayScheme == "https" {
 			urlCount++
 		}
 		hasSelf = hasSelf || p.Own
-		if p.Own || valid && u.Scheme == scheme {
-			candidates = append(candidates, candidate{p, show.Holds != nil && show.Holds(&p)})
+		if p.Own || pathwayScheme == scheme {
+			hasStream := show.Holds != nil && show.Holds(&p)
+			candidates = append(candidates, candidate{Pathway: p, hasStream: hasStream})
 		}
 	}
 	// Steering needs two nodes with a URL, two pathways that this player can use, and this node
@@ -127,6 +126,20 @@ func (st *Steering) candidates(show *SteeringInput) []candidate {
 		)
 	})
 	return candidates
+}
+
+// originScheme returns the scheme of a URL that consists of only a scheme and a host. For any other
+// text, it returns "".
+func originScheme(rawURL string) string {
+	u, err := url.Parse(rawURL)
+	if err != nil {
+		return ""
+	}
+	hasExtras := u.User != nil || strings.Trim(u.Path, "/") != "" || u.RawQuery != "" || u.Fragment != ""
+	if !httpd.IsHost(u.Host) || hasExtras {
+		return ""
+	}
+	return u.Scheme
 }
 
 // trueFirst is a comparison function that sorts true before false.
@@ -281,18 +294,26 @@ func (st *Steering) rank(candidates []candidate, current string) []candidate {
 		return candidates[:1] // this node, which must be reachable because it received the request
 	}
 	i := slices.IndexFunc(up, func(c candidate) bool { return c.ID == current })
-	// Move the current pathway to the front if it ranks lower only because of its load, unless this
-	// player is chosen to leave a busy node.
-	if i > 0 && up[i].hasStream == up[0].hasStream && up[i].Near == up[0].Near {
-		// Moving the player helps only if its node is busy and the best node is not.
-		needsNoRelief := up[i].Load < busyLoad || up[0].Load >= busyLoad
-		stays := needsNoRelief || st.busyRequests.Add(1)%steerAwayRatio != 0
-		if stays {
-			kept := up[i]
-			up = slices.Insert(slices.Delete(up, i, i+1), 0, kept)
-		}
+	if i > 0 && st.keepsPlayer(up[i], up[0]) {
+		kept := up[i]
+		up = slices.Delete(up, i, i+1)
+		up = slices.Insert(up, 0, kept)
 	}
 	return append(up, leaving...)
+}
+
+// keepsPlayer decides whether a player stays on its current pathway although another ranks first.
+// It stays if its pathway ranks lower only because of its load, unless the player is chosen to
+// leave a busy node.
+func (st *Steering) keepsPlayer(current, best candidate) bool {
+	if current.hasStream != best.hasStream || current.Near != best.Near {
+		return false
+	}
+	// Moving the player helps only if its node is busy and the best node is not.
+	if current.Load < busyLoad || best.Load >= busyLoad {
+		return true
+	}
+	return st.busyRequests.Add(1)%steerAwayRatio != 0
 }
 
 // pathwayOf returns the pathway that a player reports in its query, or ""

@@ -11,7 +11,8 @@ import (
 // HTTPS.
 func Pathways(board *nodes.Board, publicURL string) func() []hls.Pathway {
 	return func() []hls.Pathway {
-		routes, site := board.Routes(), ""
+		routes := board.Routes()
+		site := "" // this node's site; empty if it has none
 		for _, node := range routes {
 			if node.Self {
 				site = node.Site
@@ -19,9 +20,17 @@ func Pathways(board *nodes.Board, publicURL string) func() []hls.Pathway {
 		}
 		out := make([]hls.Pathway, len(routes))
 		for i, node := range routes {
+			isAtSameSite := site != "" && node.Site == site
 			out[i] = hls.Pathway{
-				ID: node.Short, Node: node.Node, URL: node.URL, Own: node.Self, Near: node.Self || node.Site == site && site != "",
-				Up: node.Alive && !node.Draining, Leaving: node.Alive && node.Draining, Load: node.Load, Full: node.Full,
+				ID:      node.Short,
+				Node:    node.Node,
+				URL:     node.URL,
+				Own:     node.Self,
+				Near:    node.Self || isAtSameSite,
+				Up:      node.Alive && !node.Draining,
+				Leaving: node.Alive && node.Draining,
+				Load:    node.Load,
+				Full:    node.Full,
 			}
 			if node.Self && node.URL == "" {
 				out[i].URL = publicURL
