@@ -29,11 +29,7 @@ type feed struct {
 // advance moves the feed to a new window, and returns the update that describes the change to
 // peers.
 func (f *feed) advance(window *live.Window) wire.Update {
-	text := m3u8.AppendMedia(nil, &m3u8.MediaPlaylist{Window: window, PartHoldBack: time.Duration(f.holdBack * float64(window.PartTarget))})
-	// Remove the preload hint. The hinted part has no hash yet, so peers could not share it.
-	lines := slices.DeleteFunc(strings.Split(strings.TrimSpace(string(text)), "\n"), func(line string) bool {
-		return strings.HasPrefix(line, "#EXT-X-PRELOAD-HINT:")
-	})
+	lines := f.playlistLines(window)
 	u := wire.Update{Playlist: wire.Diff(f.playlist, lines)}
 	if f.window != nil {
 		u.Parts = f.announce(window)
@@ -45,40 +41,56 @@ func (f *feed) advance(window *live.Window) wire.Update {
 	return u
 }
 
+// playlistLines renders a window's playlist for the peers.
+func (f *feed) playlistLines(window *live.Window) []string {
+	holdBack := time.Duration(f.holdBack * float64(window.PartTarget))
+	text := m3u8.AppendMedia(nil, &m3u8.MediaPlaylist{Window: window, PartHoldBack: holdBack})
+	lines := strings.Split(strings.TrimSpace(string(text)), "\n")
+	// Remove the preload hint. The hinted part has no hash yet, so peers could not share it.
+	return slices.DeleteFunc(lines, func(line string) bool { return strings.HasPrefix(line, "#EXT-X-PRELOAD-HINT:") })
+}
+
 // announce returns the new parts that can be shared. Players load all other parts over HTTP.
 func (f *feed) announce(window *live.Window) (parts []wire.Part) {
 	last := f.window.Last()
 	f.announced, f.withInits = nil, nil
 	for _, segment := range window.Segments {
 		for i, p := range segment.Parts {
-			alreadyAnnounced := segment.Number < last.Number || segment.Number == last.Number && i < len(last.Parts)
+			alreadyAnnounced := segment.Number < last.Number || (segment.Number == last.Number && i < len(last.Parts))
 			if alreadyAnnounced || p.Absent() || p.Size > wire.MaxPartSize {
 				continue
 			}
-			var chunks [][]byte
-			for _, c := range p.Chunks {
-				chunks = append(chunks, c.Data)
-			}
-			name := m3u8.Name{
-				Sort:      m3u8.PartFile,
-				Rendition: window.Rendition,
-				Epoch:     segment.Init.Epoch,
-				Number:    p.Segment,
-				Part:      p.Number,
-			}
-			part := wire.Part{Seq: f.seq, Name: name.String(), Hash: wire.Hash(chunks...)}
-			parts = append(parts, part)
-			if segment.Init != f.init {
-				f.init = segment.Init
-				part.Init = f.describeInit(window)
-			}
-			f.withInits = append(f.withInits, part)
-			f.announced = append(f.announced, p)
-			f.seq++
-			f.announcedBytes += int64(p.Size)
+			parts = append(parts, f.announcePart(window, segment, p))
 		}
 	}
 	return parts
+}
+
+// announcePart gives a part the next sequence number, and returns its announcement for the peers
+// that get a playlist.
+func (f *feed) announcePart(window *live.Window, segment *media.Segment, p *media.Part) wire.Part {
+	var chunks [][]byte
+	for _, c := range p.Chunks {
+		chunks = append(chunks, c.Data)
+	}
+	name := m3u8.Name{
+		Sort:      m3u8.PartFile,
+		Rendition: window.Rendition,
+		Epoch:     segment.Init.Epoch,
+		Number:    p.Segment,
+		Part:      p.Number,
+	}
+	part := wire.Part{Seq: f.seq, Name: name.String(), Hash: wire.Hash(chunks...)}
+	withInit := part
+	if segment.Init != f.init {
+		f.init = segment.Init
+		withInit.Init = f.describeInit(window)
+	}
+	f.withInits = append(f.withInits, withInit)
+	f.announced = append(f.announced, p)
+	f.seq++
+	f.announcedBytes += int64(p.Size)
+	return part
 }
 
 func (f *feed) describeInit(window *live.Window) *wire.Init {

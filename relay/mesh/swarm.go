@@ -53,8 +53,13 @@ type swarm struct {
 
 func newSwarm(s *Server, key swarmKey) *swarm {
 	sw := &swarm{
-		swarmKey: key, server: s, tasks: make(chan func()), started: time.Now(), feed: feed{holdBack: s.opts.PartHoldBack},
-		clients: map[wire.PeerID]*client{}, planners: map[string]*tree.Planner{},
+		swarmKey: key,
+		server:   s,
+		tasks:    make(chan func()),
+		started:  time.Now(),
+		feed:     feed{holdBack: s.opts.PartHoldBack},
+		clients:  map[wire.PeerID]*client{},
+		planners: map[string]*tree.Planner{},
 	}
 	sw.ctx, sw.stop = context.WithCancelCause(context.Background())
 	return sw
@@ -135,18 +140,23 @@ func (sw *swarm) expireSlots() {
 func (sw *swarm) sendRoutes() {
 	for _, planner := range sw.planners {
 		for _, change := range planner.PlanLimited(time.Since(sw.started), sw.maxMoves()) {
-			c, maySignal := sw.clients[change.Peer], map[wire.PeerID]bool{}
-			// A peer may send one session description to each new neighbor. A neighbor that it
-			// already had keeps its state, so a new route does not allow a second description.
-			for _, id := range change.Route.Neighbors() {
-				allowed, known := c.maySignal[id]
-				maySignal[id] = allowed || !known
-			}
-			c.maySignal = maySignal
-			c.route = change.Route
-			c.send(encode(wire.Update{Route: &change.Route}))
+			sw.clients[change.Peer].setRoute(change.Route)
 		}
 	}
+}
+
+// setRoute records a peer's new route and sends it to the peer.
+func (c *client) setRoute(route wire.Route) {
+	// A peer may send one session description to each new neighbor. A neighbor that it already had
+	// keeps its state, so a new route does not allow a second description.
+	maySignal := map[wire.PeerID]bool{}
+	for _, id := range route.Neighbors() {
+		allowed, known := c.maySignal[id]
+		maySignal[id] = allowed || !known
+	}
+	c.maySignal = maySignal
+	c.route = route
+	c.send(encode(wire.Update{Route: &route}))
 }
 
 // maxMoves returns how many peers may change to a better parent in one plan. A peer that moves has no
@@ -207,18 +217,12 @@ func (sw *swarm) setRTT(c *client, rtt time.Duration) {
 
 // handle applies a peer's request.
 func (sw *swarm) handle(c *client, r wire.Request) {
-	switch planner := sw.planners[c.network]; {
-	case sw.clients[c.id] == nil: // the swarm stopped while the peer was joining
+	if sw.clients[c.id] == nil {
+		return // the swarm stopped while the peer was joining
+	}
+	switch {
 	case r.Report != nil:
-		c.reportedAt = time.Now()
-		planner.Report(c.id, *r.Report)
-		c.cannotUpload = r.Report.Slots == 0
-		// Credit the peer with no more bytes than were announced since it joined, so that it cannot
-		// overstate what it received from other peers.
-		saved := min(int64(r.Report.Received), sw.feed.announcedBytes-c.creditedBytes)
-		c.creditedBytes += saved
-		sw.savedBytes += saved
-		sw.server.metrics.saved.Add(float64(saved))
+		sw.handleReport(c, *r.Report)
 	case r.Push != nil && !c.isRelay:
 		c.push = *r.Push
 	case r.Fetch != nil && r.Fetch.Cancel:
@@ -226,21 +230,46 @@ func (sw *swarm) handle(c *client, r wire.Request) {
 	case r.Fetch != nil && !c.isRelay:
 		sw.fetch(c, r.Fetch.Seq)
 	case r.Drop != nil:
-		drop := planner.Drop
-		// While the node's own uplink is overloaded, a timeout counts against neither peer.
-		if isTimeout(r.Drop.Reason) && sw.fetcher.wasShort() {
-			drop = planner.Excuse
-		}
-		if drop(time.Since(sw.started), c.id, r.Drop.Peer) {
-			sw.server.metrics.drops.WithLabelValues(string(r.Drop.Reason)).Inc()
-		}
+		sw.handleDrop(c, *r.Drop)
 	case r.Signal != nil:
-		// Only one session description is relayed per assigned link, so that a peer can neither
-		// probe nor flood other viewers.
-		if to := sw.clients[r.Signal.Peer]; to != nil && c.maySignal[to.id] {
-			c.maySignal[to.id] = false
-			sdp := c.location.descriptionFor(to.location, r.Signal.SDP)
-			to.send(encode(wire.Update{Signal: &wire.Signal{Peer: c.id, SDP: sdp}}))
-		}
+		sw.forwardSignal(c, *r.Signal)
 	}
+}
+
+// handleReport records a peer's slots, and counts the bytes that it got from other peers.
+func (sw *swarm) handleReport(c *client, report wire.Report) {
+	c.reportedAt = time.Now()
+	sw.planners[c.network].Report(c.id, report)
+	c.cannotUpload = report.Slots == 0
+	// Credit the peer with no more bytes than were announced since it joined, so that it cannot
+	// overstate what it received from other peers.
+	saved := min(int64(report.Received), sw.feed.announcedBytes-c.creditedBytes)
+	c.creditedBytes += saved
+	sw.savedBytes += saved
+	sw.server.metrics.saved.Add(float64(saved))
+}
+
+// handleDrop tells the planner that a peer has closed its link to a neighbor.
+func (sw *swarm) handleDrop(c *client, drop wire.Drop) {
+	planner := sw.planners[c.network]
+	record := planner.Drop
+	// While the node's own uplink is overloaded, a timeout counts against neither peer.
+	if isTimeout(drop.Reason) && sw.fetcher.wasShort() {
+		record = planner.Excuse
+	}
+	if record(time.Since(sw.started), c.id, drop.Peer) {
+		sw.server.metrics.drops.WithLabelValues(string(drop.Reason)).Inc()
+	}
+}
+
+// forwardSignal passes a peer's session description to its neighbor. Only one is relayed per
+// assigned link, so that a peer can neither probe nor flood other viewers.
+func (sw *swarm) forwardSignal(c *client, signal wire.Signal) {
+	to := sw.clients[signal.Peer]
+	if to == nil || !c.maySignal[to.id] {
+		return
+	}
+	c.maySignal[to.id] = false
+	sdp := c.location.descriptionFor(to.location, signal.SDP)
+	to.send(encode(wire.Update{Signal: &wire.Signal{Peer: c.id, SDP: sdp}}))
 }

@@ -98,10 +98,14 @@ func (s *Scheduler) Receive(now time.Duration, from wire.PeerID, message []byte)
 	f, err := wire.ParseFrame(message)
 	if err != nil {
 		s.drop(l, wire.Malformed)
-	} else if !s.handle(now, l, f) {
-		if l.wastedFrames++; l.wastedFrames > maxWastedFrames {
-			s.drop(l, wire.Flood)
-		}
+		return
+	}
+	if s.handle(now, l, f) {
+		return
+	}
+	l.wastedFrames++
+	if l.wastedFrames > maxWastedFrames {
+		s.drop(l, wire.Flood)
 	}
 }
 
@@ -111,53 +115,71 @@ func (s *Scheduler) handle(now time.Duration, l *link, f wire.Frame) bool {
 	if !s.accepts(f.Seq) {
 		return false
 	}
-	p := s.part(f.Seq)
-	switch t := l.transfer(f.Seq); f.Kind {
+	p := s.part(f.Seq) // nil if the part is early
+	t := l.transfer(f.Seq)
+	switch f.Kind {
 	case wire.Data:
-		if !l.assemble(t, f) {
-			return false
-		}
-		if t.complete {
-			s.sendControl(l, wire.Ack, f.Seq)
-		}
-		if p != nil {
-			s.verify(now, l, p)
-		} else {
-			// The node has not announced the part yet, so its hash is unknown. Announce verifies it.
-			// Record how many upcoming announcements must check for data that has already arrived.
-			s.earlyParts = max(s.earlyParts, f.Seq-s.nextSeq+1)
-		}
+		return s.handleData(now, l, p, t, f)
 	case wire.Ack:
 		return s.upload.sample(now, t)
 	case wire.Pull:
-		if t.pullReceived {
-			return false
-		}
-		t.pullReceived = true
-		if p != nil && p.data != nil && s.upload.admitPull() {
-			s.send(now, l, p)
-		} else {
-			s.sendControl(l, wire.Miss, f.Seq)
-		}
+		return s.handlePull(now, l, p, t)
 	case wire.Miss:
-		// A Miss has two meanings. From the parent, it says that the part is late but will still be
-		// pushed. From a neighbor that was sent a Pull, it refuses that Pull.
-		if p != nil && p.parent == l && !p.promised {
-			p.promise()
-			return true
-		}
-		// If the node's uplink is full, the parent's Miss can arrive before the part's announcement.
-		// Remember it for Announce.
-		if p == nil && !t.isLate {
-			t.isLate = true
-			return true
-		}
-		if p == nil || p.pullingFrom != l {
-			return false
-		}
-		p.pullingFrom, p.refused = nil, true
-		s.repair(now, p)
+		return s.handleMiss(now, l, p, t)
 	}
+	return true
+}
+
+// handleData stores a fragment, and acknowledges and verifies the part once it is complete.
+func (s *Scheduler) handleData(now time.Duration, l *link, p *part, t *transfer, f wire.Frame) (useful bool) {
+	if !l.assemble(t, f) {
+		return false
+	}
+	if t.complete {
+		s.sendControl(l, wire.Ack, f.Seq)
+	}
+	if p != nil {
+		s.verify(now, l, p)
+	} else {
+		// The node has not announced the part yet, so its hash is unknown. Announce verifies it.
+		// Record how many upcoming announcements must check for data that has already arrived.
+		s.earlyParts = max(s.earlyParts, f.Seq-s.nextSeq+1)
+	}
+	return true
+}
+
+// handlePull answers a neighbor's first Pull for a part, with the part or with a Miss.
+func (s *Scheduler) handlePull(now time.Duration, l *link, p *part, t *transfer) (useful bool) {
+	if t.pullReceived {
+		return false
+	}
+	t.pullReceived = true
+	if p != nil && p.data != nil && s.upload.admitPull() {
+		s.send(now, l, p)
+	} else {
+		s.sendControl(l, wire.Miss, t.seq)
+	}
+	return true
+}
+
+// handleMiss handles both meanings of a Miss. From the parent, it says that the part is late but
+// will still be pushed. From a neighbor that was sent a Pull, it refuses that Pull.
+func (s *Scheduler) handleMiss(now time.Duration, l *link, p *part, t *transfer) (useful bool) {
+	if p != nil && p.parent == l && !p.promised {
+		p.promise()
+		return true
+	}
+	// If the node's uplink is full, the parent's Miss can arrive before the part's announcement.
+	// Remember it for Announce.
+	if p == nil && !t.isLate {
+		t.isLate = true
+		return true
+	}
+	if p == nil || p.pullingFrom != l {
+		return false
+	}
+	p.pullingFrom, p.refused = nil, true
+	s.repair(now, p)
 	return true
 }
 

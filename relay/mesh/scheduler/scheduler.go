@@ -158,7 +158,8 @@ func (s *Scheduler) SetRoute(now time.Duration, route wire.Route) {
 		if reason, banned := s.banned[id]; banned {
 			s.host.Request(wire.Request{Drop: &wire.Drop{Peer: id, Reason: reason}})
 		} else if s.link(id) == nil {
-			s.links, s.linkIDs = append(s.links, &link{id: id, createdAt: now}), append(s.linkIDs, id)
+			s.links = append(s.links, &link{id: id, createdAt: now})
+			s.linkIDs = append(s.linkIDs, id)
 			s.host.Connect(id)
 		}
 	}
@@ -166,7 +167,8 @@ func (s *Scheduler) SetRoute(now time.Duration, route wire.Route) {
 
 // Announce records that the node has announced a new part, and schedules its download.
 func (s *Scheduler) Announce(now time.Duration, announced wire.Part) {
-	s.parts, s.nextSeq = append(s.parts, part{Part: announced, announcedAt: now, fetchAt: now}), announced.Seq+1
+	s.parts = append(s.parts, part{Part: announced, announcedAt: now, fetchAt: now})
+	s.nextSeq = announced.Seq + 1
 	p := &s.parts[len(s.parts)-1]
 	if now < s.joiningUntil && s.hasParents() {
 		s.joiningUntil = 0
@@ -287,70 +289,6 @@ func (s *Scheduler) report(now time.Duration) {
 	}
 	s.host.Request(wire.Request{Report: &wire.Report{Slots: s.upload.adjust(now, usedSlots), Received: s.receivedBytes}})
 	s.receivedBytes, s.reportAt = 0, now+reportInterval
-}
-
-// notify sends a Miss to the children if a part is late, so that they do not repair it too.
-func (s *Scheduler) notify(now time.Duration, p *part) {
-	if p.data != nil || p.notified || p.skipped || now < p.announcedAt+noticeDelay {
-		return
-	}
-	p.notified = true
-	for _, id := range s.position(p).Children {
-		if l := s.link(id); l != nil && l.open {
-			s.sendControl(l, wire.Miss, p.Seq)
-		}
-	}
-}
-
-// repair requests an overdue part from one neighbor at a time, and finally from the node.
-func (s *Scheduler) repair(now time.Duration, p *part) {
-	switch {
-	case p.data != nil || p.fetching || p.skipped:
-	case now >= p.fetchAt:
-		s.Hurry(p.Seq)
-	case now >= p.fetchAt-pullLead && (p.pullingFrom == nil || !p.pullingFrom.open):
-		// Ask the next neighbor that has not been asked yet. Skip the parent, which pushes the part
-		// anyway, and this tree's children, which expect the part from this peer.
-		for _, l := range s.links {
-			if !l.open || l == p.parent || slices.Contains(s.position(p).Children, l.id) || l.transfer(p.Seq).pullSent {
-				continue
-			}
-			p.pullingFrom, l.transfer(p.Seq).pullSent = l, true
-			s.sendControl(l, wire.Pull, p.Seq)
-			return
-		}
-		// No neighbor has the part, so the failure is near the root and the subtree is large. Fetch
-		// the part at once, unless the parent has promised it or has begun to send it.
-		if p.refused && !p.promised && (p.parent == nil || p.parent.transfer(p.Seq).size == 0) {
-			s.Hurry(p.Seq)
-		}
-	}
-}
-
-// checkParent drops a parent that has stopped pushing. An honest parent pushes even when its own
-// parent fails, because it falls back to the node before its children do.
-func (s *Scheduler) checkParent(now time.Duration, p *part) {
-	l := p.parent
-	if l == nil || now < p.fetchAt+pushGrace {
-		return
-	}
-	if p.data == nil {
-		return // the parent is to blame only if someone else can supply the part
-	}
-	p.parent = nil
-	if !l.open || l.id != s.position(p).Parent {
-		return
-	}
-	limit := maxStrikes
-	if s.isLineShort && p.promised {
-		limit = maxExcusedStrikes
-	}
-	// The parent has done its job if it pushed the part, or if this peer sent the part to the parent.
-	if t := l.transfer(p.Seq); t.complete || t.sent {
-		l.strikes = 0
-	} else if l.strikes++; l.strikes >= limit {
-		s.drop(l, wire.Stalled)
-	}
 }
 
 // accept delivers and forwards a part. The caller has checked its hash.

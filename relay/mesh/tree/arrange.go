@@ -93,7 +93,9 @@ func (v *vertex) mayHaveParent(parent *vertex) bool {
 		}
 	}
 	d, dropped := v.drops[parent.id]
-	return (!dropped || d.expired) && (v.exclusionKey == "" || v.exclusionKey != parent.exclusionKey)
+	isBarredByDrop := dropped && !d.expired
+	sharesExclusionKey := v.exclusionKey != "" && v.exclusionKey == parent.exclusionKey
+	return !isBarredByDrop && !sharesExclusionKey
 }
 
 // isChildOf reports whether m is a child of parent in any tree.
@@ -134,7 +136,8 @@ func arrange(now time.Duration, vertices []*vertex, maxMoves int) (moves int) {
 	}
 	for _, v := range vertices {
 		former := v.parent
-		if former == nil || now >= v.moveAt && moves < maxMoves {
+		mayMove := now >= v.moveAt && moves < maxMoves
+		if former == nil || mayMove {
 			open.improve(now, v)
 		}
 		if former != nil && v.parent != former {
@@ -162,29 +165,7 @@ func (vs *vacancies) offer(v *vertex) {
 // improve gives v a parent if it has none. If v has a parent, improve may move it to a parent on
 // its own network or to a parent much closer to the root.
 func (vs *vacancies) improve(now time.Duration, v *vertex) {
-	// maxDepth is the deepest level to which v may move. A peer with a parent must gain minGain
-	// levels. A root may go to any level at which its subtree stays within wire.MaxDepth.
-	maxDepth := v.depth() - minGain
-	if v.parent == nil {
-		maxDepth = wire.MaxDepth - v.height()
-	}
-	var parent *vertex
-	switch {
-	case v.isolated, v.isRelay: // these peers get no new parent
-	case v.seeksLocal && v.hasLocalParent():
-		parent = v.network.vacancies.find(v, maxDepth)
-	case v.seeksLocal:
-		// A first parent on v's own network is worth a move even to a deeper level. Leave room
-		// below v for its subtree, and at least one level if v can upload. If there is no such
-		// parent, search all networks.
-		parent = v.network.vacancies.find(v, wire.MaxDepth-max(v.height(), min(v.capacity(), 1)))
-		if parent != nil {
-			break
-		}
-		fallthrough
-	default:
-		parent = vs.find(v, maxDepth)
-	}
+	parent := vs.findBetterParent(v)
 	if parent == nil {
 		return
 	}
@@ -193,8 +174,37 @@ func (vs *vacancies) improve(now time.Duration, v *vertex) {
 		parent.nonUploadingChild().detach()
 	}
 	v.detach()
-	v.parent, v.moveAt, parent.children = parent, now+moveInterval, append(parent.children, v)
+	v.parent = parent
+	v.moveAt = now + moveInterval
+	parent.children = append(parent.children, v)
 	vs.offer(v)
+}
+
+// findBetterParent returns the parent to which v should move, or nil if v should stay.
+func (vs *vacancies) findBetterParent(v *vertex) *vertex {
+	if v.isolated || v.isRelay {
+		return nil // these peers get no new parent
+	}
+	// maxDepth is the deepest level to which v may move. A peer with a parent must gain minGain
+	// levels. A root may go to any level at which its subtree stays within wire.MaxDepth.
+	maxDepth := v.depth() - minGain
+	if v.parent == nil {
+		maxDepth = wire.MaxDepth - v.height()
+	}
+	if !v.seeksLocal {
+		return vs.find(v, maxDepth)
+	}
+	if v.hasLocalParent() {
+		return v.network.vacancies.find(v, maxDepth)
+	}
+	// A first parent on v's own network is worth a move even to a deeper level. Leave room below v
+	// for its subtree, and at least one level if v can upload. If there is no such parent, search
+	// all networks.
+	levelsBelow := max(v.height(), min(v.capacity(), 1))
+	if parent := v.network.vacancies.find(v, wire.MaxDepth-levelsBelow); parent != nil {
+		return parent
+	}
+	return vs.find(v, maxDepth)
 }
 
 func (vs *vacancies) add(v *vertex) {

@@ -63,6 +63,8 @@ type drop struct {
 	reportedByChild bool // the other peer was a child, and reported the drop
 }
 
+func (d drop) hasExpiredBy(now time.Duration) bool { return now-d.at >= d.ttl }
+
 // Change is a new route for a peer.
 type Change struct {
 	Peer  wire.PeerID
@@ -79,7 +81,8 @@ func (p *Planner) Join(id wire.PeerID, exclusionKey string) {
 	if p.byID == nil {
 		p.byID = map[wire.PeerID]*member{}
 	}
-	p.members, p.byID[id] = append(p.members, m), m
+	p.members = append(p.members, m)
+	p.byID[id] = m
 }
 
 // Leave removes a peer.
@@ -112,7 +115,8 @@ func (p *Planner) Audience(id wire.PeerID, tree int) int {
 // Report records a peer's status.
 func (p *Planner) Report(id wire.PeerID, r wire.Report) {
 	if m := p.byID[id]; m != nil {
-		m.offeredSlots, m.hasReceived = r.Slots, m.hasReceived || r.Received > 0
+		m.offeredSlots = r.Slots
+		m.hasReceived = m.hasReceived || r.Received > 0
 	}
 }
 
@@ -123,7 +127,8 @@ func (p *Planner) Drop(now time.Duration, reporter, other wire.PeerID) bool {
 	if reporting == nil || reported == nil {
 		return false
 	}
-	wasChild, wasParent := reporting.leaveParent(reported), reported.leaveParent(reporting)
+	wasChild := reporting.leaveParent(reported)
+	wasParent := reported.leaveParent(reporting)
 	if !wasChild && !wasParent {
 		return false
 	}
@@ -191,13 +196,39 @@ func (m *member) leaveParent(parent *member) (removed bool) {
 // applyDropLimits restricts a peer that has had too many dropped links recently. A peer that keeps
 // losing parents gets no new links, and a peer that keeps losing children gets no slots.
 func (m *member) applyDropLimits(now time.Duration) {
-	// An expired drop is remembered for another dropTTL, so that Drop can double its TTL next time.
+	m.expireDrops(now)
+	failures, childDrops := m.countDrops(now)
+	m.slots = m.offeredSlots
+	m.isolated = failures >= maxFailures
+	// A peer also loses its slots if too many children have dropped it. The limit is maxChildDrops,
+	// or a third of the peer's slots per tree if that is more, because a few of a relay's many
+	// children always fail.
+	childDropLimit := max(maxChildDrops, m.offeredSlots/(maxChildDrops*wire.Trees))
+	if m.isolated || childDrops >= childDropLimit {
+		m.slots = 0
+	}
+	// Stop preferring local parents after a failure. Peers that share an address cannot always
+	// reach each other, for example behind carrier-grade NAT.
+	m.seeksLocal = m.network != nil && m.network.size > 1 && failures == 0
+}
+
+// expireDrops marks the drops whose TTL has passed. An expired drop is remembered for another
+// dropTTL, so that Drop can double its TTL next time.
+func (m *member) expireDrops(now time.Duration) {
 	maps.DeleteFunc(m.drops, func(_ wire.PeerID, d drop) bool { return now-d.at >= d.ttl+dropTTL })
-	failures, childDrops := 0, 0
 	for id, d := range m.drops {
-		d.expired = now-d.at >= d.ttl
-		if d.expired {
+		if d.hasExpiredBy(now) {
+			d.expired = true
 			m.drops[id] = d
+		}
+	}
+}
+
+// countDrops counts the unexpired drops in which the peer lost a parent, and those that its
+// children reported.
+func (m *member) countDrops(now time.Duration) (failures, childDrops int) {
+	for _, d := range m.drops {
+		if d.hasExpiredBy(now) {
 			continue
 		}
 		if d.lostParent {
@@ -207,16 +238,7 @@ func (m *member) applyDropLimits(now time.Duration) {
 			childDrops++
 		}
 	}
-	m.slots, m.isolated = m.offeredSlots, failures >= maxFailures
-	// A peer also loses its slots if too many children have dropped it. The limit is maxChildDrops,
-	// or a third of the peer's slots per tree if that is more, because a few of a relay's many
-	// children always fail.
-	if m.isolated || childDrops >= max(maxChildDrops, m.offeredSlots/(maxChildDrops*wire.Trees)) {
-		m.slots = 0
-	}
-	// Stop preferring local parents after a failure. Peers that share an address cannot always
-	// reach each other, for example behind carrier-grade NAT.
-	m.seeksLocal = m.network != nil && m.network.size > 1 && failures == 0
+	return failures, childDrops
 }
 
 // updateRoute copies the member's current positions into m.route, and reports whether any changed.

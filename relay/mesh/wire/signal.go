@@ -189,12 +189,16 @@ func parseRequest(data []byte, maxSlots int) (Request, error) {
 			return Request{}, errors.New("unknown drop reason")
 		}
 	case Request{Signal: r.Signal}:
-		sdp := r.Signal.SDP
-		if !strings.HasPrefix(sdp, "v=0") || strings.Count(sdp, "\nm=") != 1 || !strings.Contains(sdp, "\nm=application ") {
+		if !describesOnlyDataChannel(r.Signal.SDP) {
 			return Request{}, errors.New("SDP must describe a data channel and no media")
 		}
 	default:
 		return Request{}, errors.New("message has more than one request")
 	}
 	return r, nil
+}
+
+// describesOnlyDataChannel reports whether an SDP text has one media section, for a data channel.
+func describesOnlyDataChannel(sdp string) bool {
+	return strings.HasPrefix(sdp, "v=0") && strings.Count(sdp, "\nm=") == 1 && strings.Contains(sdp, "\nm=application ")
 }
