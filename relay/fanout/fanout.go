@@ -68,14 +68,6 @@ func Replan(members []Member, rtt RTT, previous []int) (parents []int) {
 			uploaderParents[i] = None
 		}
 	}
-	rootChildren := func(parents []int) (n int) {
-		for _, p := range parents {
-			if p == 0 { // member 0 is the root
-				n++
-			}
-		}
-		return n
-	}
 	parents = plan(members, rtt, previous)
 	// While the root has too many children, try plans that keep fewer of the previous parents:
 	// first only those of members that can feed others, and then none (nil).
@@ -83,11 +75,22 @@ func Replan(members []Member, rtt RTT, previous []int) (parents []int) {
 		if rootChildren(parents) <= members[0].Slots {
 			break
 		}
-		if alternative := plan(members, rtt, keptParents); rootChildren(alternative) < rootChildren(parents) {
+		alternative := plan(members, rtt, keptParents)
+		if rootChildren(alternative) < rootChildren(parents) {
 			parents = alternative
 		}
 	}
 	return parents
+}
+
+// rootChildren counts the members whose parent is the root, which is member 0.
+func rootChildren(parents []int) (n int) {
+	for _, p := range parents {
+		if p == 0 {
+			n++
+		}
+	}
+	return n
 }
 
 // plan builds the tree. If previous is not nil, members keep those parents where they can.
@@ -98,29 +101,38 @@ func plan(members []Member, rtt RTT, previous []int) (parents []int) {
 	}
 	waiting := t.order()
 	if previous != nil {
-		for _, child := range waiting {
-			if parent := previous[child]; parent != None {
-				t.positions[parent].previousChildren = append(t.positions[parent].previousChildren, child)
-			}
-		}
-		// Restore as much of the previous tree as fits, starting from the root (member 0).
-		t.reattach(0)
-		// Place the members that have no previous parent first. Placing a member also reattaches
-		// its previous descendants.
-		t.placeAll(slices.DeleteFunc(slices.Clone(waiting), func(i int) bool { return previous[i] != None }), slotVacancy)
+		t.restore(waiting, previous)
 	}
-	for limit := slotVacancy; len(waiting) > 0 && limit <= overflowVacancy; limit++ {
+	limit := slotVacancy
+	for len(waiting) > 0 && limit <= overflowVacancy {
+		waitingBefore := len(waiting)
+		waiting = t.placeAll(waiting, limit)
 		// After any progress, start again with the best kind of vacancy. A newly placed member may
 		// be the only possible parent of a member that is still waiting.
-		waitingBefore := len(waiting)
-		if waiting = t.placeAll(waiting, limit); len(waiting) < waitingBefore {
-			limit = slotVacancy - 1 // the loop's limit++ makes this slotVacancy
+		if len(waiting) < waitingBefore {
+			limit = slotVacancy
+		} else {
+			limit++
 		}
 	}
 	for _, p := range t.positions {
 		parents = append(parents, p.parent)
 	}
 	return parents
+}
+
+// restore rebuilds as much of the previous tree as fits, and places the members that are new.
+func (t *tree) restore(waiting, previous []int) {
+	for _, child := range waiting {
+		if parent := previous[child]; parent != None {
+			t.positions[parent].previousChildren = append(t.positions[parent].previousChildren, child)
+		}
+	}
+	t.reattach(0) // start from the root
+	// Place the members that have no previous parent first. Placing a member also reattaches
+	// its previous descendants.
+	newMembers := slices.DeleteFunc(slices.Clone(waiting), func(i int) bool { return previous[i] != None })
+	t.placeAll(newMembers, slotVacancy)
 }
 
 // vacancy classifies how a parent can accommodate another child. Lower values are better.

@@ -34,11 +34,16 @@ var (
 )
 
 var childConfig = &quic.Config{
-	InitialPacketSize:    listen.QUICPacketSize,
-	HandshakeIdleTimeout: 3 * time.Second, MaxIdleTimeout: 6 * time.Second, MaxIncomingStreams: 64, MaxIncomingUniStreams: -1,
+	InitialPacketSize:     listen.QUICPacketSize,
+	HandshakeIdleTimeout:  3 * time.Second,
+	MaxIdleTimeout:        6 * time.Second,
+	MaxIncomingStreams:    64,
+	MaxIncomingUniStreams: -1, // none are allowed
 	// The windows are small, because children send only requests and acknowledgements.
-	InitialStreamReceiveWindow: 16 << 10, MaxStreamReceiveWindow: 16 << 10,
-	InitialConnectionReceiveWindow: 64 << 10, MaxConnectionReceiveWindow: 64 << 10,
+	InitialStreamReceiveWindow:     16 << 10,
+	MaxStreamReceiveWindow:         16 << 10,
+	InitialConnectionReceiveWindow: 64 << 10,
+	MaxConnectionReceiveWindow:     64 << 10,
 }
 
 // admittedKey is the context key of a function that stops counting a connection as unadmitted.
@@ -92,22 +97,27 @@ func (r *Relay) serveChild(ctx context.Context, conn link.Conn) {
 		previous.(link.Conn).Close(link.CodeReplaced, "")
 	}
 	defer r.children.CompareAndDelete(gate.id, conn)
-	r.tasks.Go(func() {
-		for limit := rate.NewLimiter(requestRate, requestBurst); ; {
-			stream, err := conn.Accept(conn.Context())
-			if err != nil {
-				return
-			}
-			if !limit.Allow() {
-				conn.Reject(errFlood)
-			}
-			r.tasks.Go(func() { r.Streams.ServeGuest(gate.id, limitedConn{stream, conn.Context(), r}, gate, conn.Reject) })
-		}
-	})
+	r.tasks.Go(func() { r.acceptChildRequests(conn, gate) })
 	for range retry.Every(ctx, time.Second) {
 		if !gate.isAssigned() || conn.Context().Err() != nil {
 			return
 		}
+	}
+}
+
+// acceptChildRequests serves each QUIC stream that a child opens, until the connection ends. It
+// rejects a child that opens them too fast.
+func (r *Relay) acceptChildRequests(conn link.Conn, gate childGate) {
+	limit := rate.NewLimiter(requestRate, requestBurst)
+	for {
+		stream, err := conn.Accept(conn.Context())
+		if err != nil {
+			return
+		}
+		if !limit.Allow() {
+			conn.Reject(errFlood)
+		}
+		r.tasks.Go(func() { r.Streams.ServeGuest(gate.id, limitedConn{stream, conn.Context(), r}, gate, conn.Reject) })
 	}
 }
 

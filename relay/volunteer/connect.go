@@ -66,30 +66,37 @@ func (r *Relay) node(id string) *node {
 // all known addresses and takes the first node that answers. After that, it dials each remaining
 // node.
 func (r *Relay) maintainNodes(ctx context.Context, config *tls.Config) {
-	backoff, dialedAt := retry.Backoff{Min: minRetryDelay, Max: maxRetryDelay}, map[string]time.Time{}
+	backoff := retry.Backoff{Min: minRetryDelay, Max: maxRetryDelay}
+	dialedAt := map[string]time.Time{} // by node ID
 	var lastAttempt time.Time
 	for range retry.Poll(ctx, checkInterval) {
 		r.mu.Lock()
 		known, connected := r.knownNodes, len(r.nodes) > 0
 		r.mu.Unlock()
-		if !connected {
-			// If the last attempt was long ago, the relay has been connected since, so dial at once.
-			if time.Since(lastAttempt) > 2*maxRetryDelay {
-				backoff.Reset()
-			} else if backoff.Wait(ctx) != nil {
-				return
-			}
-			lastAttempt = time.Now()
-			clear(dialedAt)
-			r.noteProblem(ctx, r.connect(ctx, config, link.Peer{Addresses: r.allAddresses(known)}))
+		if connected {
+			r.dialOtherNode(ctx, config, known, dialedAt)
 			continue
 		}
-		due := func(p link.Peer) bool { return r.node(p.ID) == nil && time.Since(dialedAt[p.ID]) > otherNodesDelay }
-		if i := slices.IndexFunc(known, due); i >= 0 {
-			err := r.connect(ctx, config, known[i])
-			r.opts.Log.Debug("dialed another node", "node", known[i].ID, "error", err)
-			dialedAt[known[i].ID] = time.Now()
+		// If the last attempt was long ago, the relay has been connected since, so dial at once.
+		if time.Since(lastAttempt) > 2*maxRetryDelay {
+			backoff.Reset()
+		} else if backoff.Wait(ctx) != nil {
+			return
 		}
+		lastAttempt = time.Now()
+		clear(dialedAt)
+		err := r.connect(ctx, config, link.Peer{Addresses: r.allAddresses(known)})
+		r.noteProblem(ctx, err)
+	}
+}
+
+// dialOtherNode dials the first known node that is neither connected nor recently dialed, if any.
+func (r *Relay) dialOtherNode(ctx context.Context, config *tls.Config, known []link.Peer, dialedAt map[string]time.Time) {
+	due := func(p link.Peer) bool { return r.node(p.ID) == nil && time.Since(dialedAt[p.ID]) > otherNodesDelay }
+	if i := slices.IndexFunc(known, due); i >= 0 {
+		err := r.connect(ctx, config, known[i])
+		r.opts.Log.Debug("dialed another node", "node", known[i].ID, "error", err)
+		dialedAt[known[i].ID] = time.Now()
 	}
 }
 
@@ -139,7 +146,8 @@ func (r *Relay) connect(ctx context.Context, config *tls.Config, target link.Pee
 		return err
 	}
 	r.mu.Lock()
-	r.nodes, r.knownNodes, r.problem = append(r.nodes, n), n.directive.Nodes, nil
+	r.nodes = append(r.nodes, n)
+	r.knownNodes, r.problem = n.directive.Nodes, nil
 	r.mu.Unlock()
 	r.opts.Log.Info("relay connected", "node", n.id, "address", conn.RemoteAddr().String())
 	r.tasks.Go(func() { r.acceptSwarms(n) })
@@ -206,8 +214,13 @@ func (r *Relay) readDirectives(n *node, config *tls.Config) error {
 func (r *Relay) report(n *node) link.Report {
 	failed := r.parents.failures()
 	report := link.Report{
-		Version: r.opts.Version, UploadLimit: r.opts.UploadLimit, Dialed: n.conn.RemoteAddr().String(),
-		Places: r.places(), Failed: failed[:min(len(failed), link.MaxFailed)], Usage: r.usage(), Reachability: r.port.reachability(),
+		Version:      r.opts.Version,
+		UploadLimit:  r.opts.UploadLimit,
+		Dialed:       n.conn.RemoteAddr().String(),
+		Places:       r.places(),
+		Failed:       failed[:min(len(failed), link.MaxFailed)],
+		Usage:        r.usage(),
+		Reachability: r.port.reachability(),
 	}
 	r.mu.Lock()
 	defer r.mu.Unlock()

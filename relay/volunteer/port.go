@@ -76,6 +76,22 @@ func (p *viewerPort) granted() netip.AddrPort {
 
 // candidates returns the addresses to offer a viewer besides the machine's own.
 func (p *viewerPort) candidates(ctx context.Context, n *node, stunURI string) (all []netip.AddrPort) {
+	if seen := p.seenAddress(ctx, n, stunURI); seen.IsValid() {
+		for _, port := range p.externalPorts(seen) {
+			all = append(all, netip.AddrPortFrom(seen.Addr(), port))
+		}
+	}
+	// The address that the router has granted works even if the node is on the relay's own network, or
+	// has no STUN server.
+	if granted := p.granted(); nodes.IsPublic(granted.Addr()) && !slices.Contains(all, granted) {
+		all = append(all, granted)
+	}
+	return all
+}
+
+// seenAddress returns the IPv4 address and port from which a node's STUN server sees the relay's
+// packets. The result is invalid if the lookup fails. Links share one answer for externalTTL.
+func (p *viewerPort) seenAddress(ctx context.Context, n *node, stunURI string) netip.AddrPort {
 	answer, _, _ := p.lookups.Do(stunURI, func() (any, error) {
 		p.mu.Lock()
 		last := p.external
@@ -90,17 +106,7 @@ func (p *viewerPort) candidates(ctx context.Context, n *node, stunURI string) (a
 		}
 		return last.addr, nil
 	})
-	if seen := answer.(netip.AddrPort); seen.IsValid() {
-		for _, port := range p.externalPorts(seen) {
-			all = append(all, netip.AddrPortFrom(seen.Addr(), port))
-		}
-	}
-	// The address that the router has granted works even if the node is on the relay's own network, or
-	// has no STUN server.
-	if granted := p.granted(); nodes.IsPublic(granted.Addr()) && !slices.Contains(all, granted) {
-		all = append(all, granted)
-	}
-	return all
+	return answer.(netip.AddrPort)
 }
 
 // stunServers resolves a node's STUN server in one address family. The URI usually names the IP
@@ -193,14 +199,13 @@ func (p *viewerPort) probe(ctx context.Context, probers []prober, family string)
 	for _, via := range probers {
 		seen, server, ok := p.Lookup(ctx, p.stunServers(ctx, via.node, via.stunURI, family))
 		network := netip.PrefixFrom(seen.Addr(), min(seen.Addr().BitLen(), 64))
-		switch {
-		case !ok || !nodes.IsPublic(seen.Addr()) || network.Contains(server.Addr()):
-			// This node does not answer, or is on the relay's own network. Try the next one.
-		case p.Probe(ctx, server, p.externalPorts(seen)):
-			return link.PortOpen
-		default:
-			return link.PortClosed
+		if !ok || !nodes.IsPublic(seen.Addr()) || network.Contains(server.Addr()) {
+			continue // this node does not answer, or is on the relay's own network
 		}
+		if p.Probe(ctx, server, p.externalPorts(seen)) {
+			return link.PortOpen
+		}
+		return link.PortClosed
 	}
 	return link.PortUnknown
 }

@@ -51,8 +51,10 @@ func (p *parents) Parent(id media.LiveID) (peer.Parent, bool) {
 		return peer.Parent{}, false
 	}
 	return peer.Parent{
-		ID: s.Parent.ID, Timeout: parentTimeout + time.Duration(s.Depth)*levelTimeout,
-		RTT: conn.ConnectionStats().SmoothedRTT, Forwarded: len(s.Children) > 0,
+		ID:        s.Parent.ID,
+		Timeout:   parentTimeout + time.Duration(s.Depth)*levelTimeout,
+		RTT:       conn.ConnectionStats().SmoothedRTT,
+		Forwarded: len(s.Children) > 0,
 	}, true
 }
 
@@ -87,7 +89,8 @@ func (p *parents) dial(ctx context.Context, parent link.Peer) {
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	_, known := p.conns[parent.ID]
-	if _, failed := p.failed[parent.ID]; known || failed {
+	_, failed := p.failed[parent.ID]
+	if known || failed {
 		return
 	}
 	p.conns[parent.ID] = link.Conn{}
@@ -142,14 +145,19 @@ func (r *Relay) streams() []link.Stream {
 func (r *Relay) maintainTree(ctx context.Context) {
 	for range retry.Every(ctx, checkInterval) {
 		for _, s := range r.streams() {
-			if s.Parent != nil {
-				r.parents.dial(ctx, *s.Parent)
-			}
-			for _, child := range s.Children {
-				if _, connected := r.children.Load(child.ID); !connected {
-					r.punchHole(child)
-				}
-			}
+			r.maintainLinks(ctx, s)
+		}
+	}
+}
+
+// maintainLinks dials a stream's parent, and lets its unconnected children reach this relay.
+func (r *Relay) maintainLinks(ctx context.Context, s link.Stream) {
+	if s.Parent != nil {
+		r.parents.dial(ctx, *s.Parent)
+	}
+	for _, child := range s.Children {
+		if _, connected := r.children.Load(child.ID); !connected {
+			r.punchHole(child)
 		}
 	}
 }

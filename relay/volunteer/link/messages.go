@@ -170,18 +170,15 @@ func ParseReport(line []byte) (Report, error) {
 
 // valid reports whether no count is negative or implausibly large.
 func (u Usage) valid() bool {
-	return min(u.Swarms, u.RemoteViewers, u.LocalViewers) >= 0 && u.Swarms <= MaxSwarms && max(u.RemoteViewers, u.LocalViewers) <= 1e6 &&
-		min(u.RemoteBytes, u.LocalBytes) >= 0 && max(u.RemoteBytes, u.LocalBytes) < 1<<60
+	hasValidSwarms := u.Swarms >= 0 && u.Swarms <= MaxSwarms
+	hasValidViewers := min(u.RemoteViewers, u.LocalViewers) >= 0 && max(u.RemoteViewers, u.LocalViewers) <= 1e6
+	hasValidBytes := min(u.RemoteBytes, u.LocalBytes) >= 0 && max(u.RemoteBytes, u.LocalBytes) < 1<<60
+	return hasValidSwarms && hasValidViewers && hasValidBytes
 }
 
 // ParseDirective decodes and validates a Directive.
 func ParseDirective(line []byte) (Directive, error) {
 	var d Directive
-	invalidPeer := func(p Peer) bool { return !wordPattern.MatchString(p.ID) || !validAddresses(p.Addresses) }
-	invalidStream := func(s Stream) bool {
-		return !isStreamID(s.ID) || s.Parent != nil && invalidPeer(*s.Parent) || slices.ContainsFunc(s.Children, invalidPeer) ||
-			s.Depth < 0 || s.Depth > fanout.MaxDepth
-	}
 	switch {
 	case json.Unmarshal(line, &d) != nil:
 		return Directive{}, errors.New("directive is not valid JSON")
@@ -191,6 +188,18 @@ func ParseDirective(line []byte) (Directive, error) {
 		return Directive{}, errors.New("directive has an invalid stream")
 	}
 	return d, nil
+}
+
+func invalidPeer(p Peer) bool { return !wordPattern.MatchString(p.ID) || !validAddresses(p.Addresses) }
+
+func invalidStream(s Stream) bool {
+	if !isStreamID(s.ID) || s.Depth < 0 || s.Depth > fanout.MaxDepth {
+		return true
+	}
+	if s.Parent != nil && invalidPeer(*s.Parent) {
+		return true
+	}
+	return slices.ContainsFunc(s.Children, invalidPeer)
 }
 
 // ParseJoin decodes and validates a Join.

@@ -64,13 +64,15 @@ func (c *checker) observe(ctx context.Context) ([]health.Result, error) {
 	forwarded := map[forwarding]bool{}
 	for _, stream := range streams {
 		for _, relay := range invited.Relays {
-			key, report := forwarding{stream: stream, relay: relay.ID}, reports[relay.ID]
-			r := health.Kept(string(stream)) // the result for "all is well"
-			// The report is nil if the relay is not connected. Its Places are the streams that it receives.
+			key := forwarding{stream: stream, relay: relay.ID}
+			report := reports[relay.ID] // nil if the relay is not connected
+			var r health.Result
 			switch {
 			case report == nil && c.forwarded[key]:
 				r = relayLost.Broken(string(stream), "")
-			case report == nil || !slices.ContainsFunc(report.Places, func(p link.Place) bool { return p.Stream == stream }):
+			case report != nil && receivesStream(report, stream):
+				r = health.Kept(string(stream)) // the result for "all is well"
+			default:
 				continue
 			}
 			forwarded[key] = true
@@ -80,4 +82,9 @@ func (c *checker) observe(ctx context.Context) ([]health.Result, error) {
 	}
 	c.forwarded = forwarded
 	return results, nil
+}
+
+// receivesStream reports whether a relay lists a stream among those that it receives.
+func receivesStream(report *link.Report, stream media.LiveID) bool {
+	return slices.ContainsFunc(report.Places, func(p link.Place) bool { return p.Stream == stream })
 }

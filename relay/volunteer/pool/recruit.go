@@ -11,6 +11,10 @@ import (
 	"shoal/relay/volunteer/link"
 )
 
+// A swarm is the set of viewers who share one rendition with each other. If they cannot upload
+// enough, the node recruits volunteers' relays to join the swarm. A session is the node's
+// connection to one relay.
+
 const (
 	// recruitInterval gives newly added relays time to get children before their swarm gets more
 	// relays.
@@ -31,42 +35,55 @@ func (p *Pool) recruit(sessions []*session) {
 	now := time.Now()
 	maps.DeleteFunc(p.recruitedAt, func(_ link.Join, at time.Time) bool { return now.Sub(at) > recruitInterval })
 	for _, need := range p.opts.Mesh.Needs() {
-		join := joinOf(need)
-		if _, recently := p.recruitedAt[join]; recently {
-			continue
-		}
-		capacity := make(map[*session]int, len(sessions))
-		rank := make(map[*session]int, len(sessions))
-		for _, s := range sessions {
-			capacity[s] = s.capacity(need, now)
-			if s.report.Load().IPv4 == link.PortOpen && capacity[s] >= minViewers {
-				rank[s] = 1 // sorts before the other relays, whose rank is 0
-			}
-		}
-		slices.SortFunc(sessions, func(a, b *session) int {
-			return cmp.Or(cmp.Compare(rank[b], rank[a]), cmp.Compare(capacity[b], capacity[a]))
-		})
-		for _, s := range sessions {
-			if need.Copies < minViewers || capacity[s] < minViewers {
-				break
-			}
-			select {
-			case s.joins <- need:
-				s.swarms.Store(join, time.Time{}) // the zero time means that the relay is in the swarm
-				p.recruitedAt[join] = now
-				// A relay adds at most wire.MaxRelaySlots slots at once, however large its capacity is.
-				need.Copies -= min(capacity[s], wire.MaxRelaySlots/wire.Trees)
-			default:
-			}
+		if _, recently := p.recruitedAt[joinOf(need)]; !recently {
+			p.recruitFor(need, sessions, now)
 		}
 	}
+}
+
+// recruitFor asks relays to join one swarm. It reorders sessions.
+func (p *Pool) recruitFor(need mesh.Need, sessions []*session, now time.Time) {
+	join := joinOf(need)
+	capacity := sortBestFirst(sessions, need, now)
+	for _, s := range sessions {
+		if need.Copies < minViewers || capacity[s] < minViewers {
+			break
+		}
+		select {
+		case s.joins <- need:
+			s.swarms.Store(join, time.Time{}) // the zero time means that the relay is in the swarm
+			p.recruitedAt[join] = now
+			// A relay adds at most wire.MaxRelaySlots slots at once, however large its capacity is.
+			need.Copies -= min(capacity[s], wire.MaxRelaySlots/wire.Trees)
+		default: // the relay cannot take the request now
+		}
+	}
+}
+
+// sortBestFirst sorts the relays in the order in which they are recruited for a swarm, and returns
+// each one's capacity.
+func sortBestFirst(sessions []*session, need mesh.Need, now time.Time) map[*session]int {
+	capacity := make(map[*session]int, len(sessions))
+	rank := make(map[*session]int, len(sessions))
+	for _, s := range sessions {
+		capacity[s] = s.capacity(need, now)
+		if s.report.Load().IPv4 == link.PortOpen && capacity[s] >= minViewers {
+			rank[s] = 1 // sorts before the other relays, whose rank is 0
+		}
+	}
+	slices.SortFunc(sessions, func(a, b *session) int {
+		return cmp.Or(cmp.Compare(rank[b], rank[a]), cmp.Compare(capacity[b], capacity[a]))
+	})
+	return capacity
 }
 
 // capacity returns how many viewers the relay could serve if it joined a swarm now. A relay divides
 // its upload evenly among its swarms. The result is 0 if the relay is in this swarm, has recently
 // left it, has no CPU to spare, or is in too many swarms.
 func (s *session) capacity(need mesh.Need, now time.Time) int {
-	report, swarmCount, excluded := s.report.Load(), 0, false
+	report := s.report.Load()
+	swarmCount, excluded := 0, false
+	// Each value is the time until which the relay may not rejoin a swarm, or zero while it is in it.
 	for join, value := range s.swarms.Range {
 		switch until := value.(time.Time); {
 		case until.IsZero():

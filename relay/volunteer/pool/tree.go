@@ -69,7 +69,7 @@ func candidates(sessions []*session) (all []candidate) {
 		from, usesQUIC := s.conn.RemoteAddr().(*net.UDPAddr) // a relay on TCP cannot be in a tree
 		if report := s.report.Load(); usesQUIC && report.Primary {
 			address := netip.AddrPortFrom(from.AddrPort().Addr().Unmap().WithZone(""), from.AddrPort().Port())
-			all = append(all, candidate{s.id, address, s.conn.ConnectionStats().MinRTT, report})
+			all = append(all, candidate{id: s.id, address: address, rtt: s.conn.ConnectionStats().MinRTT, report: report})
 		}
 	}
 	slices.SortFunc(all, func(a, b candidate) int { return cmp.Compare(a.id, b.id) })
@@ -91,49 +91,103 @@ func (t trees) next(streams []link.Stream, all []candidate) trees {
 // planTree returns the position of each relay that receives a stream. Relays keep their previous
 // parents where possible.
 func planTree(stream media.LiveID, allRelays []candidate, previousTree map[string]position) map[string]position {
-	// Index 0 of relays and members stands for the node.
-	relays, members, index := []candidate{{}}, []fanout.Member{{Slots: rootSlots}}, map[string]int{}
-	complaints := map[string]int{}
-	for _, c := range allRelays {
-		if i := slices.IndexFunc(c.report.Places, func(p link.Place) bool { return p.Stream == stream }); i >= 0 {
-			index[c.id] = len(relays)
-			relays, members = append(relays, c), append(members, fanout.Member{Slots: c.report.Places[i].Slots})
-			// Count the relay's complaints, unless it has so many that the fault is probably its own.
-			for _, id := range c.report.Failed {
-				if len(c.report.Failed) < maxComplaints {
-					complaints[id]++
-				}
-			}
-		}
-	}
-	previous := slices.Repeat([]int{fanout.None}, len(relays))
-	for id, i := range index {
-		p, placed := previousTree[id]
-		if placed && p.parent == nil {
-			previous[i] = 0 // the node
-		} else if placed && index[p.parent.ID] != 0 { // the parent still receives the stream
-			previous[i] = index[p.parent.ID]
-		}
-		// A relay with many complaints gets no children, unless one of its current children is satisfied.
-		satisfied := func(child link.Peer) bool { return index[child.ID] != 0 && !relays[index[child.ID]].reportsFailure(id) }
-		if complaints[id] >= maxComplaints && !slices.ContainsFunc(p.children, satisfied) {
-			members[i].Slots = 0
-		}
-	}
-	// The time between two relays is unknown until they are linked, but it rarely exceeds the sum
-	// of their round-trip times to the node.
-	rtt := func(parent, child int) (time.Duration, bool) {
-		return relays[parent].rtt + relays[child].rtt, parent == 0 || relays[parent].canFeed(&relays[child])
-	}
-	parents := fanout.Replan(members, rtt, previous)
+	r := receiversOf(stream, allRelays)
+	r.removeDistrustedSlots(previousTree)
+	parents := fanout.Replan(r.members, r.rtt, r.previousParents(previousTree))
+	return positionsOf(r.relays, parents)
+}
 
+// nodeIndex is the index that stands for this node among the receivers.
+const nodeIndex = 0
+
+// receivers lists this node and the relays that receive one stream.
+type receivers struct {
+	relays  []candidate
+	members []fanout.Member // the same machines, as package fanout sees them
+	index   map[string]int  // each relay's index in both lists, by ID
+}
+
+func receiversOf(stream media.LiveID, allRelays []candidate) *receivers {
+	r := &receivers{
+		relays:  []candidate{nodeIndex: {}},
+		members: []fanout.Member{nodeIndex: {Slots: rootSlots}},
+		index:   map[string]int{},
+	}
+	for _, c := range allRelays {
+		i := slices.IndexFunc(c.report.Places, func(p link.Place) bool { return p.Stream == stream })
+		if i < 0 {
+			continue
+		}
+		r.index[c.id] = len(r.relays)
+		r.relays = append(r.relays, c)
+		r.members = append(r.members, fanout.Member{Slots: c.report.Places[i].Slots})
+	}
+	return r
+}
+
+// complaints counts the complaints about each relay, by ID.
+func (r *receivers) complaints() map[string]int {
+	complaints := map[string]int{}
+	for _, c := range r.relays[nodeIndex+1:] {
+		if len(c.report.Failed) >= maxComplaints {
+			continue // this relay complains so often that the fault is probably its own
+		}
+		for _, id := range c.report.Failed {
+			complaints[id]++
+		}
+	}
+	return complaints
+}
+
+// removeDistrustedSlots gives a relay with many complaints no children, unless one of its current
+// children is satisfied.
+func (r *receivers) removeDistrustedSlots(previousTree map[string]position) {
+	complaints := r.complaints()
+	for id, i := range r.index {
+		isSatisfied := func(child link.Peer) bool {
+			childIndex, receives := r.index[child.ID]
+			return receives && !r.relays[childIndex].reportsFailure(id)
+		}
+		if complaints[id] >= maxComplaints && !slices.ContainsFunc(previousTree[id].children, isSatisfied) {
+			r.members[i].Slots = 0
+		}
+	}
+}
+
+// previousParents returns the index of each receiver's previous parent. It is fanout.None for a new
+// relay, or if the parent no longer receives the stream.
+func (r *receivers) previousParents(previousTree map[string]position) []int {
+	previous := slices.Repeat([]int{fanout.None}, len(r.relays))
+	for id, i := range r.index {
+		p, placed := previousTree[id]
+		if !placed {
+			continue
+		}
+		if p.parent == nil {
+			previous[i] = nodeIndex
+		} else if parentIndex, receives := r.index[p.parent.ID]; receives {
+			previous[i] = parentIndex
+		}
+	}
+	return previous
+}
+
+// rtt implements fanout.RTT. The time between two relays is unknown until they are linked, but it
+// rarely exceeds the sum of their round-trip times to the node.
+func (r *receivers) rtt(parent, child int) (time.Duration, bool) {
+	canFeed := parent == nodeIndex || r.relays[parent].canFeed(&r.relays[child])
+	return r.relays[parent].rtt + r.relays[child].rtt, canFeed
+}
+
+// positionsOf converts the index of each relay's parent to the relays' positions, by ID.
+func positionsOf(relays []candidate, parents []int) map[string]position {
 	positions := map[string]position{}
 	for i := 1; i < len(relays); i++ {
 		pos := positions[relays[i].id]
-		for at := i; at > 0; at = parents[at] {
+		for at := i; at > nodeIndex; at = parents[at] {
 			pos.depth++
 		}
-		if parents[i] > 0 {
+		if parents[i] > nodeIndex {
 			pos.parent = new(relays[parents[i]].peer())
 			parent := positions[pos.parent.ID]
 			parent.children = append(parent.children, relays[i].peer())
