@@ -66,21 +66,9 @@ func (s *Server) serveStream(w http.ResponseWriter, r *http.Request) error {
 		id = s.opts.Resolve(r.Context(), name)
 	}
 	if id == "" {
-		message := "not found; listen at " + Prefix + " followed by a public station's name or a stream's UUID"
-		if _, err := media.ParseLiveID(strings.TrimSuffix(name, path.Ext(name))); err == nil {
-			message = "unknown format; use .mp3, .aac, .m3u, .pls or .json"
-		}
-		return &httpd.Error{Status: http.StatusNotFound, Message: message}
+		return unknownNameError(name)
 	}
-	from, _ := netip.ParseAddrPort(r.RemoteAddr)
-	// Cloning the query lets the rest of the request line be freed.
-	request := relay.Request{Stream: id, Query: strings.Clone(r.URL.RawQuery), Transport: Transport, From: from.Addr()}
-	request.Sender = httpd.SenderOf(r)
-	// An empty Transport keeps a request out of the listener count. Shoal's player is already counted
-	// by its requests to the REST API, and a relay is not a listener.
-	if r.URL.Query().Has("heartbeat") || audience.IsRelay(r.UserAgent()) {
-		request.Transport = ""
-	}
+	request := listenRequest(r, id)
 	if err := s.opts.Source.Authorize(request); err != nil {
 		return err
 	}
@@ -89,7 +77,7 @@ func (s *Server) serveStream(w http.ResponseWriter, r *http.Request) error {
 	}
 	// The Stream-Id header lets this instance recognize its own station when it pulls a URL as a
 	// source.
-	w.Header().Set("Stream-Id", string(id)) // keeps this instance from pulling its own station
+	w.Header().Set("Stream-Id", string(id))
 	station := s.opts.Describe(id)
 	address := s.listenURL(r, station)
 	if audioFormat == "mp3" {
@@ -110,6 +98,29 @@ func (s *Server) serveStream(w http.ResponseWriter, r *http.Request) error {
 		s.serveTitles(w, r, station)
 	}
 	return nil
+}
+
+// unknownNameError explains why a name is neither a stream nor a station.
+func unknownNameError(name string) error {
+	message := "not found; listen at " + Prefix + " followed by a public station's name or a stream's UUID"
+	if _, err := media.ParseLiveID(strings.TrimSuffix(name, path.Ext(name))); err == nil {
+		message = "unknown format; use .mp3, .aac, .m3u, .pls or .json"
+	}
+	return &httpd.Error{Status: http.StatusNotFound, Message: message}
+}
+
+// listenRequest describes a client's request for the access check and the listener count.
+func listenRequest(r *http.Request, id media.LiveID) relay.Request {
+	from, _ := netip.ParseAddrPort(r.RemoteAddr)
+	// Cloning the query lets the rest of the request line be freed.
+	request := relay.Request{Stream: id, Query: strings.Clone(r.URL.RawQuery), Transport: Transport, From: from.Addr()}
+	request.Sender = httpd.SenderOf(r)
+	// An empty Transport keeps a request out of the listener count. Shoal's player is already counted
+	// by its requests to the REST API, and a relay is not a listener.
+	if r.URL.Query().Has("heartbeat") || audience.IsRelay(r.UserAgent()) {
+		request.Transport = ""
+	}
+	return request
 }
 
 // listenURL returns a station's audio URL. It reuses the request's scheme and host, because the

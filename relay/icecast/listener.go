@@ -62,7 +62,8 @@ func (s *Server) serveAudio(w http.ResponseWriter, r *http.Request, request rela
 	h.Set("Content-Type", contentType(l.feed.format))
 	h.Set("X-Accel-Buffering", "no") // for nginx
 	// Some receivers match these names case-sensitively.
-	h["icy-name"], h["icy-pub"] = []string{oneLine(s.opts.Describe(request.Stream).Name)}, []string{"0"}
+	h["icy-name"] = []string{oneLine(s.opts.Describe(request.Stream).Name)}
+	h["icy-pub"] = []string{"0"}
 	if kbps > 0 {
 		h["icy-br"] = []string{strconv.Itoa(kbps)}
 	}
@@ -123,10 +124,13 @@ func (s *Server) admit(ctx context.Context, request relay.Request, mp3Only, prob
 		return min(relay.BitRate(stream), maxAudioBitRate), nil
 	}
 	stream, err := s.opts.Source.Find(ctx, request)
-	if err == nil && probe {
+	if err != nil {
+		return nil, err
+	}
+	if probe {
 		request.Transport = "" // a request without a transport is not counted as a viewer
 		_, err = bitRate(stream)
-	} else if err == nil {
+	} else {
 		_, err = s.opts.Source.Admit(ctx, request, bitRate)
 	}
 	if err != nil {
@@ -265,12 +269,13 @@ func (l *listener) appendBlocks(out net.Buffers, blocks []block) net.Buffers {
 	const streamHasEnded = false
 	firstAllowed, _ := relay.FirstSegment(l.server.opts.Source.Gate, l.request.Stream)
 	for i := range blocks {
-		switch b := &blocks[i]; {
-		case b.segment < firstAllowed, !l.server.opts.Source.Gate.AdmitEpoch(l.request.Stream, b.epoch, streamHasEnded):
-			// Skip the block.
-		case l.icy != nil:
+		b := &blocks[i]
+		if b.segment < firstAllowed || !l.server.opts.Source.Gate.AdmitEpoch(l.request.Stream, b.epoch, streamHasEnded) {
+			continue
+		}
+		if l.icy != nil {
 			out = l.icy.append(out, b)
-		default:
+		} else {
 			out = append(out, b.data)
 		}
 	}

@@ -45,8 +45,12 @@ func (s *Server) serveStatus(w http.ResponseWriter, r *http.Request) {
 			continue
 		}
 		source := sourceStatus{
-			ListenURL: u.String(), Listeners: station.Audience, Name: station.Name, Description: station.Description,
-			Start: station.Started.UTC().Format(time.RFC1123Z), StartISO: station.Started.UTC().Format(iso8601),
+			ListenURL:   u.String(),
+			Listeners:   station.Audience,
+			Name:        station.Name,
+			Description: station.Description,
+			Start:       station.Started.UTC().Format(time.RFC1123Z),
+			StartISO:    station.Started.UTC().Format(iso8601),
 		}
 		if station.Init != nil {
 			track := station.Init.Track(media.Audio)
@@ -60,8 +64,10 @@ func (s *Server) serveStatus(w http.ResponseWriter, r *http.Request) {
 		sources = append(sources, source)
 	}
 	out := status{
-		Host: s.listenURL(r, Station{}).Hostname(), ServerID: "Shoal",
-		Start: s.startedAt.UTC().Format(time.RFC1123Z), StartISO: s.startedAt.UTC().Format(iso8601),
+		Host:     s.listenURL(r, Station{}).Hostname(),
+		ServerID: "Shoal",
+		Start:    s.startedAt.UTC().Format(time.RFC1123Z),
+		StartISO: s.startedAt.UTC().Format(iso8601),
 	}
 	if len(sources) == 1 {
 		out.Source = sources[0]

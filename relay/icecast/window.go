@@ -44,7 +44,8 @@ func (r *windowReader) next(ctx context.Context) (chunks []audioChunk, isLive bo
 		r.fetchBurst(ctx, f, w)
 		w = cmp.Or(r.window(ctx), w)
 	}
-	if chunks = r.unreadChunks(w); len(chunks) > 0 {
+	chunks = r.unreadChunks(w)
+	if len(chunks) > 0 {
 		r.last = chunks[0].Chunk // unreadChunks returns the newest first
 	}
 	slices.Reverse(chunks)
@@ -77,7 +78,8 @@ func (r *windowReader) fetchBurst(ctx context.Context, f relay.Fetcher, w *live.
 		if s.Absent() { // a failure only shortens the burst
 			_, _ = f.Fetch(ctx, r.id, m3u8.SegmentName(w.Rendition, s.Init.Epoch, s.Number, 1))
 		}
-		if duration += s.Duration; duration >= burstDuration {
+		duration += s.Duration
+		if duration >= burstDuration {
 			return
 		}
 	}
@@ -85,6 +87,7 @@ func (r *windowReader) fetchBurst(ctx context.Context, f relay.Fetcher, w *live.
 
 // unreadChunks returns the chunks that next has not returned yet, newest first.
 func (r *windowReader) unreadChunks(w *live.Window) (chunks []audioChunk) {
+	isBurst := r.last == nil // this is the first call, which returns recent audio
 	var duration time.Duration
 	firstAllowed, _ := relay.FirstSegment(r.source.Gate, r.id)
 	for _, s := range slices.Backward(w.Retained()) {
@@ -96,20 +99,24 @@ func (r *windowReader) unreadChunks(w *live.Window) (chunks []audioChunk) {
 			return chunks
 		}
 		track := s.Init.Track(media.Audio)
-		if r.last == nil && track != nil && len(chunks) > 0 && !audiopipe.SameParameters(track.Codec, chunks[0].codec) {
+		if track == nil {
+			continue
+		}
+		if isBurst && len(chunks) > 0 && !audiopipe.SameParameters(track.Codec, chunks[0].codec) {
 			return chunks // shorten the initial burst instead of converting older audio
 		}
 		for _, part := range slices.Backward(s.Parts) {
 			for _, c := range slices.Backward(part.Chunks) {
-				if track == nil || c.Track != track.ID {
+				if c.Track != track.ID {
 					continue
 				}
-				burstIsFull := r.last == nil && duration >= burstDuration
-				alreadyReturned := r.last != nil && !isAfter(c, r.last)
+				burstIsFull := isBurst && duration >= burstDuration
+				alreadyReturned := !isBurst && !isAfter(c, r.last)
 				if burstIsFull || alreadyReturned {
 					return chunks
 				}
-				chunks, duration = append(chunks, audioChunk{c, track.Codec}), duration+c.Length()
+				chunks = append(chunks, audioChunk{c, track.Codec})
+				duration += c.Length()
 			}
 		}
 	}

@@ -148,7 +148,8 @@ func (b *broadcast) openTrack(key trackKey, backlog time.Duration) *track {
 func (b *broadcast) closeTrack(t *track) {
 	b.mu.Lock()
 	defer b.mu.Unlock()
-	if t.subscriberCount--; t.subscriberCount == 0 {
+	t.subscriberCount--
+	if t.subscriberCount == 0 {
 		b.dropTrack(t)
 	}
 }
@@ -195,7 +196,8 @@ func (b *broadcast) addCatalogs(ctx context.Context, t *track) {
 			listed = tracks
 			if !bytes.Equal(catalog, previous) {
 				f := newFrame(0, catalog) // a catalog has no timestamp, and is a group of its own
-				f.startsGroup, f.endsGroup, previous = true, true, catalog
+				f.startsGroup, f.endsGroup = true, true
+				previous = catalog
 				t.add(f)
 				b.pacer.notifyAll()
 			}
@@ -254,17 +256,23 @@ func (b *broadcast) addMedia(ctx context.Context, t *track, backlog time.Duratio
 		}
 		timestamp := (c.Start() + offset).Microseconds()
 		f := newFrame(timestamp-previousMicros, shifted(c, offset))
-		f.startsGroup, f.chunk, f.timestamp, previousMicros = startsGroup, c, timestamp, timestamp
+		f.startsGroup, f.chunk, f.timestamp = startsGroup, c, timestamp
+		previousMicros = timestamp
 		t.add(f)
-		switch {
-		// With few viewers, each frame is sent at once. Otherwise it waits for the pacer's next tick,
-		// which the end of an audio frame can trigger.
-		case !b.server.isCrowded():
-			b.pacer.notifyAll()
-		case source.Kind() == media.Audio:
-			b.pacer.deferFrame(offset + c.Start() + c.Length())
-		default:
-			b.pacer.deferFrame(0) // 0 means that the frame is not audio
-		}
+		b.scheduleFrame(source, c, offset)
+	}
+}
+
+// scheduleFrame decides when the sessions send the frame that was just added for a chunk. With few
+// viewers, each frame is sent at once. Otherwise it waits for the pacer's next tick, which the end
+// of an audio frame can trigger.
+func (b *broadcast) scheduleFrame(source *media.Track, c *media.Chunk, offset time.Duration) {
+	switch {
+	case !b.server.isCrowded():
+		b.pacer.notifyAll()
+	case source.Kind() == media.Audio:
+		b.pacer.deferFrame(offset + c.Start() + c.Length())
+	default:
+		b.pacer.deferFrame(0) // 0 means that the frame is not audio
 	}
 }

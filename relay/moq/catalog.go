@@ -104,23 +104,7 @@ func (s *Server) catalog(tracks []listing, rates map[media.RenditionID]live.Rate
 		if err != nil {
 			return nil, err
 		}
-		entry := catalogEntry{
-			Codec: t.Codec.RFC6381(), Description: hex.EncodeToString(t.Codec.Config()),
-			Container: container{"cmaf", segment}, Bitrate: t.Bitrate, Jitter: interval.Milliseconds(),
-			Width: t.Width, Height: t.Height, FrameRate: t.FrameRate, Withheld: t.withheld,
-		}
-		// The catalog uses the WebCodecs registry, in which these codecs need no description.
-		switch t.Codec.Name() {
-		case "MP3":
-			entry.Codec, entry.Description = "mp3", ""
-		case "Opus", "AV1":
-			entry.Description = ""
-		}
-		if t.Kind() == media.Audio {
-			entry.SampleRate, entry.Channels = t.Timescale, max(1, t.Channels)
-		} else if t.FrameRate >= 1 {
-			entry.Jitter = max(entry.Jitter, int64(1000/t.FrameRate))
-		}
+		entry := newCatalogEntry(t, segment, interval)
 		// A player needs bit rates to choose among qualities, so fall back to the measured rate.
 		if hasAlternates && t.kind == media.Video {
 			entry.Bitrate = cmp.Or(t.Bitrate, rates[t.rendition].Average)
@@ -133,4 +117,32 @@ func (s *Server) catalog(tracks []listing, rates map[media.RenditionID]live.Rate
 		sections[kind].Renditions[name] = entry
 	}
 	return json.Marshal(sections)
+}
+
+// newCatalogEntry describes one track. See Server.catalog for the interval.
+func newCatalogEntry(t listing, initSegment []byte, interval time.Duration) catalogEntry {
+	entry := catalogEntry{
+		Codec:       t.Codec.RFC6381(),
+		Description: hex.EncodeToString(t.Codec.Config()),
+		Container:   container{Kind: "cmaf", Init: initSegment},
+		Bitrate:     t.Bitrate,
+		Jitter:      interval.Milliseconds(),
+		Width:       t.Width,
+		Height:      t.Height,
+		FrameRate:   t.FrameRate,
+		Withheld:    t.withheld,
+	}
+	// The catalog uses the WebCodecs registry, in which these codecs need no description.
+	switch t.Codec.Name() {
+	case "MP3":
+		entry.Codec, entry.Description = "mp3", ""
+	case "Opus", "AV1":
+		entry.Description = ""
+	}
+	if t.Kind() == media.Audio {
+		entry.SampleRate, entry.Channels = t.Timescale, max(1, t.Channels)
+	} else if t.FrameRate >= 1 {
+		entry.Jitter = max(entry.Jitter, int64(1000/t.FrameRate))
+	}
+	return entry
 }

@@ -67,9 +67,10 @@ func (s *session) serve(ctx context.Context, stream Stream) error {
 		return fmt.Errorf("read request: %w", err)
 	}
 	s.requestTimer.Stop()
+	isSubscription := req.kind == streamSubscribe && req.path == broadcastName
 	// The state track reports the stream's status. It is available before the stream is live, so it
 	// is served before s.admit, which reserves capacity for sending media.
-	if req.kind == streamSubscribe && req.path == broadcastName && req.track == stateTrack && s.server.readState != nil {
+	if isSubscription && req.track == stateTrack && s.server.readState != nil {
 		return s.subscribeState(ctx, stream, req.id)
 	}
 	if err := s.admit(); err != nil {
@@ -79,26 +80,17 @@ func (s *session) serve(ctx context.Context, stream Stream) error {
 	if req.kind == streamAnnounce {
 		return s.announce(stream, req.path)
 	}
-	if req.kind == streamSubscribe && req.path == broadcastName {
+	if isSubscription {
 		// The server may have started this subscription in advance, to save a round trip.
 		if sub := s.takePreloaded(req.id); sub != nil {
 			return s.claim(stream, req.track, sub)
 		}
 	}
-	key := trackKey{name: req.track, interval: s.interval}
-	if req.track != catalogTrack {
-		init, _ := s.broadcast.timeline.current()
-		tracks := listTracks(s.broadcast.stream, init)
-		i := slices.IndexFunc(tracks, func(t listing) bool { return t.name == req.track })
-		if i < 0 {
-			return errRefused
-		}
-		key = tracks[i].trackKey
-	}
-	switch {
-	case req.path != broadcastName:
+	key, ok := s.findTrack(req.track)
+	if !ok || req.path != broadcastName {
 		return errRefused
-	case req.kind == streamTrack:
+	}
+	if req.kind == streamTrack {
 		s.reply(stream, trackInfo())
 		s.afterRequest(stream, func() {}) // only reads the stream to its end; reply has closed our side
 		return nil
@@ -106,6 +98,20 @@ func (s *session) serve(ctx context.Context, stream Stream) error {
 	sub := s.newSubscription(req.id, key, req.start)
 	sub.request = stream
 	return s.subscribe(ctx, sub)
+}
+
+// findTrack looks up the catalog track, or one of the stream's current media tracks, by name.
+func (s *session) findTrack(name string) (trackKey, bool) {
+	if name == catalogTrack {
+		return trackKey{name: name, interval: s.interval}, true
+	}
+	init, _ := s.broadcast.timeline.current()
+	for _, t := range listTracks(s.broadcast.stream, init) {
+		if t.name == name {
+			return t.trackKey, true
+		}
+	}
+	return trackKey{}, false
 }
 
 // newSubscription opens a track of the broadcast for the viewer.

@@ -80,7 +80,8 @@ func (p startPoint) find(frames []*frame, kind media.Kind) (index int, ok bool) 
 		if ok && age > p.backlog+live.MaxExtraBacklog {
 			break
 		}
-		if f.startsGroup || kind == media.Audio && p.backlog > 0 {
+		canStart := f.startsGroup || (kind == media.Audio && p.backlog > 0)
+		if canStart {
 			index, ok = i, true
 			if age >= p.backlog || p.backlog == 0 {
 				break

@@ -73,14 +73,9 @@ func (t *timeline) alternateOffset(ctx context.Context, alternate *media.Init) (
 		newest := runs[len(runs)-1].init
 		// The alternate is ahead if it comes from a newer encoder connection (epoch), or has had a
 		// discontinuity at a later segment than the start of the newest run.
-		ahead := alternate.Epoch.Compare(newest.Epoch) > 0 || alternate.Discontinuity && alternate.Segment > newest.Segment
+		ahead := alternate.Epoch.Compare(newest.Epoch) > 0 || (alternate.Discontinuity && alternate.Segment > newest.Segment)
 		if !ahead {
-			for _, r := range slices.Backward(runs) {
-				if r.init.Epoch == alternate.Epoch && r.init.Segment <= alternate.Segment {
-					return r.offset, true
-				}
-			}
-			return 0, false
+			return offsetOfRunWith(runs, alternate)
 		}
 		select {
 		case <-changed:
@@ -88,6 +83,16 @@ func (t *timeline) alternateOffset(ctx context.Context, alternate *media.Init) (
 			return 0, false
 		}
 	}
+}
+
+// offsetOfRunWith returns the offset of the run in which an alternate's init begins.
+func offsetOfRunWith(runs []run, alternate *media.Init) (offset time.Duration, ok bool) {
+	for _, r := range slices.Backward(runs) {
+		if r.init.Epoch == alternate.Epoch && r.init.Segment <= alternate.Segment {
+			return r.offset, true
+		}
+	}
+	return 0, false
 }
 
 // offset returns the offset of an item's run, and starts a run for a new Init. The caller holds

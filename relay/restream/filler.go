@@ -125,30 +125,37 @@ func (m *muxer) writeStill(until time.Duration, s *still) (err error) {
 	if m.frozen == nil && m.keyframe != nil {
 		m.frozen = newStill(m.video.Codec, m.keyframe, m.stillFrameCount())
 	}
-	s, m.videoEnd = cmp.Or(s, m.frozen), max(m.videoEnd, m.start)
+	s = cmp.Or(s, m.frozen)
+	m.videoEnd = max(m.videoEnd, m.start)
 	if s == nil {
 		m.videoEnd = max(m.videoEnd, until)
 		return nil
 	}
 	interval := m.frameInterval()
-	for ; err == nil && m.videoEnd+interval <= until; m.videoEnd += interval {
-		at := m.videoEnd // both the decode time and the presentation time
-		needsKeyframe := s != m.shown || m.repeated == len(s.repeats)
-		if needsKeyframe {
-			m.shown, m.repeated = s, 0
-			err = m.writeConfig(m.video, s.codec, at)
-			if err == nil {
-				err = m.writeFrame(m.video, true, at, at, s.keyframe)
-			}
-		} else {
-			frame := s.repeats[m.repeated]
-			m.repeated++
-			if frame != nil { // codecs other than H.264 have no repeats, and send only keyframes
-				err = m.writeFrame(m.video, false, at, at, frame)
-			}
-		}
+	for err == nil && m.videoEnd+interval <= until {
+		err = m.writeStillFrame(s, m.videoEnd)
+		m.videoEnd += interval
 	}
 	return err
+}
+
+// writeStillFrame sends the next frame of a still, with at as both its decode time and its
+// presentation time.
+func (m *muxer) writeStillFrame(s *still, at time.Duration) error {
+	needsKeyframe := s != m.shown || m.repeated == len(s.repeats)
+	if needsKeyframe {
+		m.shown, m.repeated = s, 0
+		if err := m.writeConfig(m.video, s.codec, at); err != nil {
+			return err
+		}
+		return m.writeFrame(m.video, true, at, at, s.keyframe)
+	}
+	frame := s.repeats[m.repeated]
+	m.repeated++
+	if frame == nil {
+		return nil // codecs other than H.264 have no repeats, and send only keyframes
+	}
+	return m.writeFrame(m.video, false, at, at, frame)
 }
 
 // writeSilence continues the audio with the silent frames that end by the given time.
@@ -200,13 +207,22 @@ func lastKeyframe(s *live.Stream) (item live.Item, ok bool) {
 		if segment.Init != w.Last().Init {
 			break
 		}
-		for _, part := range slices.Backward(segment.Parts) {
-			for _, c := range slices.Backward(part.Chunks) {
-				if c.Independent && c.Data != nil && c.Track == mainTracks(segment.Init)[0].ID {
-					return live.Item{Init: segment.Init, Chunk: c, Keyframe: true, Restart: true}, true
-				}
-			}
+		if c := lastKeyframeOf(segment); c != nil {
+			return live.Item{Init: segment.Init, Chunk: c, Keyframe: true, Restart: true}, true
 		}
 	}
 	return item, false
+}
+
+// lastKeyframeOf returns the segment's newest independent chunk whose bytes are on this node, or
+// nil. It searches the video track, or the audio track if there is no video.
+func lastKeyframeOf(segment *media.Segment) *media.Chunk {
+	for _, part := range slices.Backward(segment.Parts) {
+		for _, c := range slices.Backward(part.Chunks) {
+			if c.Independent && c.Data != nil && c.Track == mainTracks(segment.Init)[0].ID {
+				return c
+			}
+		}
+	}
+	return nil
 }

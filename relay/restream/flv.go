@@ -87,7 +87,8 @@ func (m *muxer) write(item live.Item) error {
 	c := item.Chunk
 	// After a restart, or a gap that was filled with a still, continue the clock where it stopped.
 	if item.Restart || m.filling {
-		m.start, m.shift, m.filling = m.end, m.end-c.Start(), false
+		m.start, m.shift = m.end, m.end-c.Start()
+		m.filling = false
 		m.audioJoined = false
 	}
 	if item.Restart {
@@ -119,8 +120,18 @@ func (m *muxer) write(item live.Item) error {
 			return err
 		}
 	}
+	if err := m.writeSamples(track, item, end); err != nil {
+		return err
+	}
+	return m.advance(end)
+}
+
+// writeSamples sends each frame of an item's chunk. end is the chunk's end on the muxer's clock.
+func (m *muxer) writeSamples(track *muxTrack, item live.Item, end time.Duration) error {
+	c := item.Chunk
 	for s := range c.Samples() {
-		dts, pts := media.TicksToDuration(s.DTS, c.Timescale)+m.shift, media.TicksToDuration(s.PTS, c.Timescale)+m.shift
+		dts := media.TicksToDuration(s.DTS, c.Timescale) + m.shift
+		pts := media.TicksToDuration(s.PTS, c.Timescale) + m.shift
 		if dts < m.start {
 			continue // audio from before the run's first keyframe
 		}
@@ -142,7 +153,7 @@ func (m *muxer) write(item live.Item) error {
 			return err
 		}
 	}
-	return m.advance(end)
+	return nil
 }
 
 // joinAudio makes the first audio frame after a restart, which is due at dts, start where the earlier
@@ -213,10 +224,14 @@ func (m *muxer) writeHeaders(init *media.Init) error {
 
 // writeConfig sends a decoder configuration, unless the server has it.
 func (m *muxer) writeConfig(t *muxTrack, c media.Codec, at time.Duration) error {
-	if t.configPrefix == "" || t.sent != nil && bytes.Equal(decoderConfig(t.sent), decoderConfig(c)) {
+	if t.configPrefix == "" {
+		return nil // the codec has no configuration
+	}
+	if t.sent != nil && bytes.Equal(decoderConfig(t.sent), decoderConfig(c)) {
 		return nil
 	}
-	t.sent, t.reconfigured = c, t.sent != nil
+	t.reconfigured = t.sent != nil
+	t.sent = c
 	return m.send(t.kind, milliseconds(at), append([]byte(t.configPrefix), decoderConfig(c)...))
 }
 

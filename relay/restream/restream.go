@@ -89,23 +89,36 @@ func (f *Forwarder) Run(ctx context.Context, job *jobs.Job, s Setting) error {
 // awaitMedia returns the stream once new media arrives or it is on a break, or nil if ctx ends
 // first. Connecting while the encoder is lost would start a broadcast with stale frames.
 func (f *Forwarder) awaitMedia(ctx context.Context, job *jobs.Job) *live.Stream {
-	for start := time.Now(); ctx.Err() == nil; _ = retry.Sleep(ctx, pollInterval) {
-		if follower, ok := f.streams.(relay.Follower); ok {
-			_, _ = follower.Follow(ctx, job.Stream) // after a failure, the lookup below finds no stream
-		}
-		if stream, ok := f.streams.Stream(job.Stream); ok && !stream.Info().Ended {
-			if p, ok := f.streams.(relay.Preloader); ok {
-				p.Preload(ctx, stream)
-			}
-			_, hasKeyframe := f.repeatableKeyframe(ctx, stream)
-			canShowBreak := hasKeyframe && f.isPaused(ctx, job.Stream)
-			if canShowBreak || hasNewMedia(ctx, stream) {
-				return stream
-			}
+	start := time.Now()
+	for ctx.Err() == nil {
+		if stream := f.readyStream(ctx, job.Stream); stream != nil {
+			return stream
 		}
 		if time.Since(start) >= idleDelay {
 			job.Waiting()
 		}
+		_ = retry.Sleep(ctx, pollInterval)
+	}
+	return nil
+}
+
+// readyStream returns a stream if it has new media or can show its break, and otherwise nil. It
+// starts to relay a stream that is on another node.
+func (f *Forwarder) readyStream(ctx context.Context, id media.LiveID) *live.Stream {
+	if follower, ok := f.streams.(relay.Follower); ok {
+		_, _ = follower.Follow(ctx, id) // after a failure, the lookup below finds no stream
+	}
+	stream, ok := f.streams.Stream(id)
+	if !ok || stream.Info().Ended {
+		return nil
+	}
+	if p, ok := f.streams.(relay.Preloader); ok {
+		p.Preload(ctx, stream)
+	}
+	_, hasKeyframe := f.repeatableKeyframe(ctx, stream)
+	canShowBreak := hasKeyframe && f.isPaused(ctx, id)
+	if canShowBreak || hasNewMedia(ctx, stream) {
+		return stream
 	}
 	return nil
 }
@@ -118,7 +131,8 @@ func hasNewMedia(ctx context.Context, stream *live.Stream) bool {
 	for ok := true; ok; {
 		_, ok, _ = viewer.Next()
 	}
-	for timeout := time.After(idleDelay); ; {
+	timeout := time.After(idleDelay)
+	for {
 		select {
 		case <-viewer.Ready():
 			if _, ok, _ := viewer.Next(); ok {

@@ -105,17 +105,7 @@ func (c *connection) run(ctx context.Context) error {
 	ctx, cancel := context.WithCancel(ctx)
 	defer cancel()
 	c.mux.stream = c.job.Stream
-	c.mux.send = func(t rtmp.Type, ms uint32, body []byte) error {
-		if err := c.job.Authorize(ctx); err != nil {
-			return err
-		}
-		c.countSent(len(body))
-		if err := c.client.Send(t, ms, body); err != nil {
-			return err
-		}
-		c.delivery.wrote(len(body))
-		return nil
-	}
+	c.mux.send = func(t rtmp.Type, ms uint32, body []byte) error { return c.sendMessage(ctx, t, ms, body) }
 	ticker := time.NewTicker(fillInterval)
 	defer ticker.Stop()
 	for ctx.Err() == nil {
@@ -149,18 +139,38 @@ func (c *connection) run(ctx context.Context) error {
 			}
 			return c.preferServerError(c.client.Err())
 		case <-ticker.C:
-			// The lookup also keeps this node relaying the stream.
-			if current, ok := c.streams.Stream(c.job.Stream); ok && current != c.stream {
-				c.watch(current)
-			} else if !ok {
-				c.follow(ctx)
-			}
+			c.refreshStream(ctx)
 			if err := c.fillGap(ctx); err != nil {
 				return c.preferServerError(err)
 			}
 		}
 	}
 	return nil
+}
+
+// sendMessage sends one RTMP message to the target, provided that the job is still authorized.
+func (c *connection) sendMessage(ctx context.Context, t rtmp.Type, ms uint32, body []byte) error {
+	if err := c.job.Authorize(ctx); err != nil {
+		return err
+	}
+	c.countSent(len(body))
+	if err := c.client.Send(t, ms, body); err != nil {
+		return err
+	}
+	c.delivery.wrote(len(body))
+	return nil
+}
+
+// refreshStream looks the stream up again, in case the node has replaced or lost its copy. The
+// lookup also keeps this node relaying the stream.
+func (c *connection) refreshStream(ctx context.Context) {
+	current, ok := c.streams.Stream(c.job.Stream)
+	switch {
+	case !ok:
+		c.follow(ctx)
+	case current != c.stream:
+		c.watch(current)
+	}
 }
 
 // watch subscribes to a stream, and ends any previous subscription. It is called again if the node

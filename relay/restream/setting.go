@@ -112,12 +112,8 @@ type FieldError = api.FieldError
 func (r Request) Apply(old Setting, ownKey string, isAdmin bool) (s Setting, err error) {
 	for i, in := range r.Targets {
 		t, err := in.resolve(old, isAdmin)
-		switch {
-		case err != nil: // returned below, with the target's index added
-		case t.Key == ownKey:
-			err = api.Invalid("key", "must be the target's key, not the key of this stream")
-		case slices.ContainsFunc(s.Targets, func(o Target) bool { return o.ID == t.ID || o.URL == t.URL && o.Key == t.Key }):
-			err = api.Invalid("key", "is already used by another target")
+		if err == nil {
+			err = t.checkKey(ownKey, s.Targets)
 		}
 		if invalid, ok := errors.AsType[*FieldError](err); ok {
 			invalid.Field = fmt.Sprintf("targets[%d].%s", i, invalid.Field)
@@ -128,6 +124,20 @@ func (r Request) Apply(old Setting, ownKey string, isAdmin bool) (s Setting, err
 		s.Targets = append(s.Targets, t)
 	}
 	return s, nil
+}
+
+// checkKey rejects a target that uses the stream's own key, or that repeats one of the others.
+func (t Target) checkKey(ownKey string, others []Target) error {
+	if t.Key == ownKey {
+		return api.Invalid("key", "must be the target's key, not the key of this stream")
+	}
+	for _, other := range others {
+		hasSameDestination := other.URL == t.URL && other.Key == t.Key
+		if other.ID == t.ID || hasSameDestination {
+			return api.Invalid("key", "is already used by another target")
+		}
+	}
+	return nil
 }
 
 // resolve converts the input to a Target. It keeps the saved key of an existing target whose URL is
@@ -169,10 +179,7 @@ func splitAddress(address, key string) (*url.URL, string, error) {
 	if err != nil {
 		return nil, "", errURL
 	}
-	if defaultPorts[u.Scheme] == "" || u.Hostname() == "" || u.Fragment != "" {
-		return nil, "", errURL
-	}
-	if _, err := strconv.ParseUint(u.Port(), 10, 16); u.Port() != "" && err != nil {
+	if defaultPorts[u.Scheme] == "" || u.Hostname() == "" || u.Fragment != "" || !hasValidPort(u) {
 		return nil, "", errURL
 	}
 	if strings.HasPrefix(u.Scheme, "icecast") {
@@ -189,12 +196,27 @@ func splitAddress(address, key string) (*url.URL, string, error) {
 	if key == "" {
 		return nil, "", api.Invalid("key", "is required")
 	}
-	if u.RawQuery != "" && strings.Contains(key, "?") {
-		key += "&" + u.RawQuery
-	} else if u.RawQuery != "" {
-		key += "?" + u.RawQuery
+	return &url.URL{Scheme: u.Scheme, Host: u.Host, Path: "/" + app}, keyWithQuery(key, u.RawQuery), nil
+}
+
+// hasValidPort reports whether a URL has no port or a 16-bit port number.
+func hasValidPort(u *url.URL) bool {
+	if u.Port() == "" {
+		return true
 	}
-	return &url.URL{Scheme: u.Scheme, Host: u.Host, Path: "/" + app}, key, nil
+	_, err := strconv.ParseUint(u.Port(), 10, 16)
+	return err == nil
+}
+
+// keyWithQuery appends a query to a key, which may already have one.
+func keyWithQuery(key, query string) string {
+	switch {
+	case query == "":
+		return key
+	case strings.Contains(key, "?"):
+		return key + "&" + query
+	}
+	return key + "?" + query
 }
 
 // splitIcecastAddress moves the password of an address into the key, unless a key was given.

@@ -106,7 +106,7 @@ func (p *pacer) add(item live.Item) {
 	// Drop audio that starts before the first keyframe. Its timestamp would precede the start time
 	// announced in the RTP-Info header or, after a restart, overlap audio that was already sent.
 	if start < p.firstStart {
-		return // audio from before the keyframe would precede RTP-Info, or overlap what was sent
+		return
 	}
 	i := len(p.queue)
 	for i > 0 && p.queue[i-1].Chunk.Start() > start {
@@ -118,7 +118,8 @@ func (p *pacer) add(item live.Item) {
 // begin starts the clock at the pending restart.
 func (p *pacer) begin() {
 	start := p.restart.Chunk.Start()
-	p.queue, p.restart = append(p.queue, *p.restart), nil
+	p.queue = append(p.queue, *p.restart)
+	p.restart = nil
 	p.firstStart, p.newestStart, p.position, p.lag = start, start, start, 0
 	p.fill()
 	// If less than startBuffer of media has arrived, start the clock early, which delays the first chunk.

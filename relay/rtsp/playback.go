@@ -139,13 +139,7 @@ func (p *Playback) Run(ctx context.Context, s *gortsplib.ServerSession) error {
 	}
 	defer sub.Close()
 	tracks := slices.DeleteFunc(slices.Clone(p.tracks), func(t *track) bool { return !slices.Contains(s.SetuppedMedias(), t.media) })
-	defer func() {
-		for _, t := range tracks {
-			if ctx.Err() == nil { // without a BYE packet, UDP players wait for a timeout
-				_ = s.WritePacketRTCP(t.media, &rtcp.Goodbye{Sources: []uint32{t.ssrc}})
-			}
-		}
-	}()
+	defer sendGoodbyes(ctx, s, tracks)
 	paced := pacer{sub: sub}
 	if len(p.tracks) > 1 {
 		paced.startBuffer = maxTrackLag // one track may arrive behind the other
@@ -160,7 +154,8 @@ func (p *Playback) Run(ctx context.Context, s *gortsplib.ServerSession) error {
 		}
 		c := item.Chunk
 		at := p.offset + c.Start()
-		p.end, p.lastChunkAt = max(p.end, at+c.Length()), time.Now()
+		p.end = max(p.end, at+c.Length())
+		p.lastChunkAt = time.Now()
 		p.report(s, tracks, at)
 		if i := slices.IndexFunc(tracks, func(t *track) bool { return t.id == c.Track }); i >= 0 {
 			if err := p.send(ctx, s, tracks[i], c); err != nil {
@@ -170,15 +165,32 @@ func (p *Playback) Run(ctx context.Context, s *gortsplib.ServerSession) error {
 	}
 }
 
+// sendGoodbyes ends each track, unless ctx has ended. Without a BYE packet, UDP players wait for a
+// timeout.
+func sendGoodbyes(ctx context.Context, s *gortsplib.ServerSession, tracks []*track) {
+	for _, t := range tracks {
+		if ctx.Err() == nil {
+			_ = s.WritePacketRTCP(t.media, &rtcp.Goodbye{Sources: []uint32{t.ssrc}})
+		}
+	}
+}
+
+// canContinueWith reports whether the track can carry the media of source, which may be nil. Every
+// track must keep its codec. Audio must also keep its configuration, which the player learns only
+// from the session description.
+func (t *track) canContinueWith(source *media.Track) bool {
+	if source == nil || source.Codec.Name() != t.codec.Name() {
+		return false
+	}
+	return source.Kind() != media.Audio || bytes.Equal(source.Codec.Config(), t.codec.Config())
+}
+
 // restart maps the stream's clock and tracks onto the session. It is called for the first chunk,
 // after a gap, and for each new Init.
 func (p *Playback) restart(item live.Item) (err error) {
 	for _, t := range p.tracks {
 		source := item.Init.Track(t.codec.Kind())
-		// Every track must keep its codec. Audio must also keep its configuration, which the player
-		// learns only from the session description.
-		if source == nil || source.Codec.Name() != t.codec.Name() ||
-			source.Kind() == media.Audio && !bytes.Equal(source.Codec.Config(), t.codec.Config()) {
+		if !t.canContinueWith(source) {
 			return errTracksChanged
 		}
 		t.id = source.ID
@@ -230,14 +242,19 @@ func (p *Playback) send(ctx context.Context, s *gortsplib.ServerSession, t *trac
 		}
 		for _, packet := range packets {
 			packet.Header = rtp.Header{
-				Version: 2, Marker: packet.Marker, PayloadType: t.media.Formats[0].PayloadType(),
-				SequenceNumber: t.sequence, Timestamp: t.timestamp(p.offset + media.TicksToDuration(sample.PTS, c.Timescale)),
+				Version:        2,
+				Marker:         packet.Marker,
+				PayloadType:    t.media.Formats[0].PayloadType(),
+				SequenceNumber: t.sequence,
+				Timestamp:      t.timestamp(p.offset + media.TicksToDuration(sample.PTS, c.Timescale)),
 			}
 			if err := write(ctx, s, t.media, packet); err != nil {
 				return err
 			}
 			p.output.source.Capacity.CountSentTo(p.viewer.From, len(packet.Payload))
-			t.sequence, t.packets, t.octets = t.sequence+1, t.packets+1, t.octets+uint32(len(packet.Payload))
+			t.sequence++
+			t.packets++
+			t.octets += uint32(len(packet.Payload))
 		}
 	}
 	return nil

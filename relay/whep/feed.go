@@ -109,7 +109,8 @@ func (f *feed) runInner() error {
 			return err
 		}
 		c := item.Chunk
-		f.end, f.lastChunkAt = max(f.end, f.offset+c.Start()+c.Length()), time.Now()
+		f.end = max(f.end, f.offset+c.Start()+c.Length())
+		f.lastChunkAt = time.Now()
 		if t := f.init.Track(media.Video); t != nil && t.ID == c.Track {
 			f.writeVideo(t, c)
 		} else if t := f.init.Track(media.Audio); t != nil && t.ID == c.Track {
@@ -139,8 +140,12 @@ func (f *feed) writeVideo(t *media.Track, c *media.Chunk) {
 	}
 	for s := range c.Samples() {
 		f.publish(&frame{
-			kind: media.Video, pts: f.offset + media.TicksToDuration(s.PTS, c.Timescale), keyframe: c.Independent,
-			epoch: c.Epoch, segment: c.Segment, payloads: packetize(params, s.Payload, c.Independent),
+			kind:     media.Video,
+			pts:      f.offset + media.TicksToDuration(s.PTS, c.Timescale),
+			keyframe: c.Independent,
+			epoch:    c.Epoch,
+			segment:  c.Segment,
+			payloads: packetize(params, s.Payload, c.Independent),
 		})
 	}
 }
@@ -156,7 +161,8 @@ func (f *feed) writeAudio(t *media.Track, c *media.Chunk) {
 		}
 		return
 	}
-	if !slices.ContainsFunc(f.connected(), func(sess *session) bool { return sess.kinds.audio && sess.ctx.Err() == nil }) {
+	receivesAudio := func(sess *session) bool { return sess.kinds.audio && sess.ctx.Err() == nil }
+	if !slices.ContainsFunc(f.connected(), receivesAudio) {
 		f.stopAudio()
 		return
 	}

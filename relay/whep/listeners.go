@@ -100,12 +100,14 @@ func writeToListeners(sessions []*session, fr *frame) {
 		}
 		// Skip the access check if the last session that passed it has the same query, and thus
 		// token.
-		if (admitted == nil || admitted.request.Query != sess.request.Query) && !sess.checkActive() {
+		isAlreadyChecked := admitted != nil && admitted.request.Query == sess.request.Query
+		if !isAlreadyChecked && !sess.checkActive() {
 			continue
 		}
 		admitted = sess
 		if sess.startedAt.IsZero() {
-			sess.startedAt, sess.startEdge, sess.nextReport = now, fr.pts, now.Add(reportInterval)
+			sess.startedAt, sess.startEdge = now, fr.pts
+			sess.nextReport = now.Add(reportInterval)
 		}
 		sess.audio.write(fr, fr.pts)
 		if now.After(sess.nextReport) {

@@ -61,20 +61,23 @@ func parseOffer(body []byte) (offer *sdp.SessionDescription, k kinds, err error)
 		return nil, k, refuse(http.StatusBadRequest, "the offer must have 1 to 4 media sections")
 	}
 	for _, m := range offer.MediaDescriptions {
-		has := func(key, text string) bool {
-			return slices.ContainsFunc(m.Attributes, func(a sdp.Attribute) bool {
-				return a.Key == key && strings.Contains(strings.ToLower(a.Value), text)
-			})
-		}
 		switch kind := m.MediaName.Media; {
-		case has("sendonly", ""), has("inactive", ""):
-		case kind == "video" && has("rtpmap", " h264/90000"):
+		case hasAttribute(m, "sendonly", ""), hasAttribute(m, "inactive", ""): // the client receives nothing here
+		case kind == "video" && hasAttribute(m, "rtpmap", " h264/90000"):
 			k.video = true
-		case kind == "audio" && has("rtpmap", " opus/48000"):
+		case kind == "audio" && hasAttribute(m, "rtpmap", " opus/48000"):
 			k.audio = true
 		case kind == "video", kind == "audio":
 			return nil, k, refuse(http.StatusNotAcceptable, "the offer must accept H.264 for video and Opus for audio")
 		}
 	}
 	return offer, k, nil
+}
+
+// hasAttribute reports whether a media section has an attribute whose value, in lower case,
+// contains text. An empty text matches any value.
+func hasAttribute(m *sdp.MediaDescription, key, text string) bool {
+	return slices.ContainsFunc(m.Attributes, func(a sdp.Attribute) bool {
+		return a.Key == key && strings.Contains(strings.ToLower(a.Value), text)
+	})
 }

@@ -120,9 +120,16 @@ func (sess *session) run() {
 		}
 		return
 	}
+	sess.sendFrames(gop)
+}
+
+// sendFrames sends the buffered video since the latest keyframe, and then the feed's frames and the
+// sender reports, until the session ends.
+func (sess *session) sendFrames(gop []*frame) {
 	// If the buffered video must not be sent, the video starts at the next keyframe.
 	if len(gop) > 0 && sess.maySendBuffered(gop[0]) {
-		sess.startedAt, sess.startPTS, sess.startEdge = time.Now(), gop[0].pts, gop[len(gop)-1].pts
+		sess.startedAt = time.Now()
+		sess.startPTS, sess.startEdge = gop[0].pts, gop[len(gop)-1].pts
 		for _, f := range gop {
 			sess.send(f)
 		}

@@ -64,8 +64,15 @@ func newTrack(pc *pion.PeerConnection, kind media.Kind, m *metrics, countSent fu
 		return nil, err
 	}
 	return &track{
-		local: local, sender: sender, metrics: m, countSent: countSent, ssrc: uint32(sender.GetParameters().Encodings[0].SSRC),
-		clockRate: int64(capability.ClockRate), baseTimestamp: rand.Uint32(), history: make([]packet, historySize), credit: historySize,
+		local:         local,
+		sender:        sender,
+		metrics:       m,
+		countSent:     countSent,
+		ssrc:          uint32(sender.GetParameters().Encodings[0].SSRC),
+		clockRate:     int64(capability.ClockRate),
+		baseTimestamp: rand.Uint32(),
+		history:       make([]packet, historySize),
+		credit:        historySize,
 		// Start in the lower half: SRTP fails if the numbers wrap before a packet has arrived.
 		sequence: rand.N[uint16](1 << 15),
 	}, nil
@@ -120,12 +127,17 @@ func (t *track) readFeedback() {
 		packets, _ := rtcp.Unmarshal(buf[:n]) // malformed feedback is ignored
 		for _, p := range packets {
 			if nack, ok := p.(*rtcp.TransportLayerNack); ok && nack.MediaSSRC == t.ssrc {
-				for _, pair := range nack.Nacks {
-					for sequence := range pair.Range {
-						t.retransmit(sequence)
-					}
-				}
+				t.answerNACK(nack)
 			}
+		}
+	}
+}
+
+// answerNACK retransmits each packet that the receiver reports as lost.
+func (t *track) answerNACK(nack *rtcp.TransportLayerNack) {
+	for _, pair := range nack.Nacks {
+		for sequence := range pair.Range {
+			t.retransmit(sequence)
 		}
 	}
 }

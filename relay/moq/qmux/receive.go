@@ -36,7 +36,8 @@ func (c *Conn) receive(record []byte) (reply []byte, err error) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	defer c.notify()
-	for p := (parser{rest: record}); len(p.rest) > 0 && err == nil; {
+	p := parser{rest: record}
+	for len(p.rest) > 0 && err == nil {
 		f := p.frame()
 		if p.err != nil {
 			return nil, p.err
@@ -70,7 +71,8 @@ func (c *Conn) setParameters(b []byte) error {
 		paramMaxData: &c.maxSent, paramMaxStreamsUni: &c.maxOpened,
 		paramWindowBidiLocal: &c.bidiWindow, paramWindowUni: &c.uniWindow,
 	}
-	for p := (parser{rest: b}); len(p.rest) > 0; {
+	p := parser{rest: b}
+	for len(p.rest) > 0 {
 		limit := limits[p.number()] // nil for an unknown parameter
 		value := parser{rest: p.bytes()}
 		if limit != nil {

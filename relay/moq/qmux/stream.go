@@ -33,7 +33,8 @@ func (s *Stream) Read(b []byte) (int, error) {
 		err = s.readErr
 	}
 	n := copy(b, s.unread)
-	s.unread, s.readBytes = s.unread[n:], s.readBytes+uint64(n)
+	s.unread = s.unread[n:]
+	s.readBytes += uint64(n)
 	// Once half of the receive window is used up, allow the client to send more.
 	var credit []byte
 	if s.readErr == nil && s.maxRead-s.readBytes < receiveWindow/2 {
@@ -112,7 +113,9 @@ func (s *Stream) Queue(buffers [][]byte, fin bool) (n int, err error) {
 				header := appendNumbers(head[:0], frameStream|flagOffset|flagLength, s.id, s.sentBytes, uint64(size))
 				c.enqueue(websocket.BinaryMessage, header, size)
 				buffers = c.queue.take(buffers, size)
-				c.sentBytes, s.sentBytes, n = c.sentBytes+uint64(size), s.sentBytes+uint64(size), n+size
+				c.sentBytes += uint64(size)
+				s.sentBytes += uint64(size)
+				n += size
 			}
 		})
 	}
