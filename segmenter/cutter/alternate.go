@@ -56,44 +56,6 @@ type AlternateOutput interface {
 	DropAlternate(media.RenditionID, media.Epoch)
 }
 
-// mainPart describes a part of the main rendition. Each alternate emits a matching part, with the
-// same audio and its own video.
-type mainPart struct {
-	init        *media.Init
-	segment     uint64
-	number      uint32
-	endsSegment bool
-	unrecorded  bool
-	audio       []*media.Chunk
-	videoSeq    uint64 // sequence number of the first video chunk
-
-	// start and end bound the part's video, in video ticks on the written clock (see the package
-	// comment). They are equal if the part has no video.
-	start, end int64
-	// clockOffset is the written clock minus the encoder's clock.
-	clockOffset int64
-
-	// The remaining fields describe the frames that the encoder sent, excluding repeated frames.
-	// Times are on the encoder's clock, in video ticks.
-	frameCount         int
-	startsWithKeyframe bool // the first frame is a keyframe
-	firstDTS, endDTS   int64
-	firstPTS, maxPTS   int64
-}
-
-// startsGroup reports whether players can switch renditions at the part.
-func (p *mainPart) startsGroup() bool { return p.number == 0 && p.startsWithKeyframe }
-
-// history holds the recent parts of the main rendition.
-type history struct {
-	parts      []mainPart // closed parts, oldest first
-	firstIndex int        // index of parts[0] among all parts of the epoch
-	open       mainPart   // the unfinished part; its init is nil if there is none
-}
-
-// nextIndex returns the index that the next closed part will have.
-func (h *history) nextIndex() int { return h.firstIndex + len(h.parts) }
-
 // alternate is an additional video track, such as a lower quality. It becomes a rendition with the
 // same part and segment boundaries as the main one.
 type alternate struct {
@@ -101,7 +63,7 @@ type alternate struct {
 	queue       []media.Unit // frames that have not been emitted
 	queuedBytes int          // payload size of the queue
 
-	id            media.RenditionID // empty until the alternate has an aligned keyframe
+	id            media.RenditionID // empty until the alternate has an aligned keyframe; see isStarted
 	init          *media.Init       // Init of the main rendition, at the last part
 	nextPartIndex int               // history index of the next part to emit
 	dtsShift      int64             // a frame's DTS in the main rendition minus that in this track
@@ -111,6 +73,9 @@ type alternate struct {
 	emptyParts    int // parts in a row without a frame
 	missedKeys    int // keyframes that arrived in time but matched none in the main rendition
 }
+
+// isStarted reports whether the alternate is being emitted as a rendition.
+func (a *alternate) isStarted() bool { return a.id != "" }
 
 // Alternate accepts a frame of an additional video track, with times on the encoder's clock (see
 // media.Begin.Origin). The track becomes a rendition at a keyframe that is aligned with the start
@@ -122,15 +87,18 @@ func (c *Cutter) Alternate(t *media.Track, u media.Unit) {
 	}
 	i := slices.IndexFunc(c.alternates, func(a *alternate) bool { return a.track.ID == t.ID })
 	if i < 0 {
-		i, c.alternates = len(c.alternates), append(c.alternates, &alternate{track: t})
+		i = len(c.alternates)
+		c.alternates = append(c.alternates, &alternate{track: t})
 	}
 	a := c.alternates[i]
+	isQueueFull := len(a.queue) >= maxQueuedFrames || a.queuedBytes+len(u.Payload) > maxQueuedBytes
 	// Start the alternate afresh if its parameters have changed or its queue is full.
-	if a.track != t || len(a.queue) >= maxQueuedFrames || a.queuedBytes+len(u.Payload) > maxQueuedBytes {
+	if a.track != t || isQueueFull {
 		c.dropAlternate(a)
 		*a = alternate{track: t}
 	}
-	a.queue, a.queuedBytes = append(a.queue, u), a.queuedBytes+len(u.Payload)
+	a.queue = append(a.queue, u)
+	a.queuedBytes += len(u.Payload)
 	c.advanceAlternate(a)
 }
 
@@ -151,60 +119,9 @@ func (c *Cutter) EndAlternate(track uint32) {
 }
 
 func (c *Cutter) dropAlternate(a *alternate) {
-	if a.id != "" {
+	if a.isStarted() {
 		c.alternateOut.DropAlternate(a.id, c.epoch)
 		a.id, a.init = "", nil
-	}
-}
-
-// addToHistory adds a chunk of the main rendition to the history. u is the chunk's frame for video,
-// and nil for audio.
-func (c *Cutter) addToHistory(chunk *media.Chunk, u *media.Unit) {
-	if c.alternateOut == nil || c.video == nil {
-		return
-	}
-	p := &c.history.open
-	if p.init != nil && (p.segment != chunk.Segment || p.number != chunk.Part) {
-		c.closeHistoryPart(p.segment != chunk.Segment)
-	}
-	origin := c.video.ticks(c.origin)
-	if p.init == nil {
-		*p = mainPart{init: c.init, segment: chunk.Segment, number: chunk.Part, clockOffset: c.video.base - origin}
-	}
-	p.unrecorded = p.unrecorded || chunk.Unrecorded
-	if chunk.Track != c.video.ID {
-		p.audio = append(p.audio, chunk)
-	} else {
-		if p.start == p.end { // the part's first video chunk
-			p.start, p.videoSeq = chunk.DTS, chunk.Seq
-		}
-		p.end = chunk.DTS + chunk.Duration
-		if !u.Repeat {
-			p.frameCount++
-			if p.frameCount == 1 {
-				p.startsWithKeyframe, p.firstDTS, p.firstPTS, p.maxPTS = u.Independent(), origin+u.DTS, origin+u.PTS, origin+u.PTS
-			}
-			p.endDTS, p.maxPTS = origin+u.DTS+c.video.frameTicks, max(p.maxPTS, origin+u.PTS)
-		}
-	}
-	if chunk.EndsPart {
-		c.closeHistoryPart(chunk.EndsSegment)
-	}
-}
-
-// closeHistoryPart moves the open part into the history, and lets each alternate emit it.
-func (c *Cutter) closeHistoryPart(endsSegment bool) {
-	h := &c.history
-	if h.open.init == nil {
-		return
-	}
-	h.open.endsSegment = endsSegment
-	if len(h.parts) > int(historySpan/c.partTarget) {
-		h.parts, h.firstIndex = slices.Delete(h.parts, 0, 1), h.firstIndex+1
-	}
-	h.parts, h.open = append(h.parts, h.open), mainPart{}
-	for _, a := range c.alternates {
-		c.advanceAlternate(a)
 	}
 }
 
@@ -215,14 +132,16 @@ func (c *Cutter) advanceAlternate(a *alternate) {
 	if a.nextPartIndex < h.firstIndex {
 		c.dropAlternate(a)
 	}
-	for (a.id != "" || c.startAlternate(a)) && a.nextPartIndex < h.nextIndex() {
+	for {
+		if !a.isStarted() && !c.startAlternate(a) {
+			return
+		}
+		if a.nextPartIndex >= h.nextIndex() {
+			return // the main rendition has not closed the next part yet
+		}
 		p := &h.parts[a.nextPartIndex-h.firstIndex]
-		// Realign the alternate with the main rendition at each keyframe that they have in common.
 		if p.startsGroup() {
-			if k := a.alignedKey(p); k >= 0 {
-				a.discard(k)
-				a.dtsShift, a.ptsShift = p.firstDTS-a.queue[0].DTS, p.firstPTS-a.queue[0].PTS
-			}
+			a.realign(p)
 		}
 		n, complete := a.framesFor(p)
 		if !complete && !c.closed {
@@ -246,6 +165,18 @@ func (c *Cutter) advanceAlternate(a *alternate) {
 	}
 }
 
+// realign aligns an alternate with the main rendition again, if it too has the keyframe that starts
+// the part. The frames before that keyframe are discarded.
+func (a *alternate) realign(p *mainPart) {
+	k := a.alignedKey(p)
+	if k < 0 {
+		return
+	}
+	a.discard(k)
+	a.dtsShift = p.firstDTS - a.queue[0].DTS
+	a.ptsShift = p.firstPTS - a.queue[0].PTS
+}
+
 // startAlternate tries to start an alternate's rendition, and reports whether it did. The rendition
 // starts at the oldest segment in the history that has a matching keyframe in the alternate's
 // queue.
@@ -258,10 +189,11 @@ func (c *Cutter) startAlternate(a *alternate) bool {
 	inTime := newest.endDTS-a.queue[len(a.queue)-1].DTS <= a.ticks(maxJoinLag)
 	if inTime {
 		for i := range h.parts {
-			// Skip segment numbers that this rendition has already used, because a segment's name
-			// must always refer to the same bytes.
-			if p := &h.parts[i]; p.startsGroup() && p.segment >= c.nextAlternateSegment[c.alternateID(a)] && a.alignedKey(p) >= 0 {
-				a.id, a.nextPartIndex, a.emptyParts, a.missedKeys = c.alternateID(a), h.firstIndex+i, 0, 0
+			p := &h.parts[i]
+			if c.canStartAt(a, p) {
+				a.id = c.alternateID(a)
+				a.nextPartIndex = h.firstIndex + i
+				a.emptyParts, a.missedKeys = 0, 0
 				return true
 			}
 		}
@@ -279,6 +211,13 @@ func (c *Cutter) startAlternate(a *alternate) bool {
 	}
 	a.discard(firstKept)
 	return false
+}
+
+// canStartAt reports whether an alternate's rendition can start at a part. The rendition must not
+// have used the part's segment number before, because a segment's name must always refer to the
+// same bytes.
+func (c *Cutter) canStartAt(a *alternate, p *mainPart) bool {
+	return p.startsGroup() && p.segment >= c.nextAlternateSegment[c.alternateID(a)] && a.alignedKey(p) >= 0
 }
 
 // alternateID returns an unused rendition ID for an alternate: its height, such as "360p".
@@ -320,10 +259,9 @@ func (a *alternate) framesFor(p *mainPart) (n int, complete bool) {
 		u := &a.queue[i]
 		dts := u.DTS + a.dtsShift
 		startsNextGroup := i > 0 && u.Independent() && u.PTS+a.ptsShift > p.maxPTS+a.ticks(roundingTolerance)
-		// The part ends before this frame if the frame is past the part's end, the encoder's clock
-		// has restarted, the frame starts the next keyframe group, or the part has no tick left for
-		// another frame.
-		if dts >= end || dts < p.firstDTS-a.ticks(clockStep) || startsNextGroup || int64(i) >= p.end-p.start {
+		hasClockRestarted := dts < p.firstDTS-a.ticks(clockStep)
+		isPartFull := int64(i) >= p.end-p.start // each frame needs at least one tick
+		if dts >= end || hasClockRestarted || startsNextGroup || isPartFull {
 			return i, true
 		}
 	}
@@ -381,7 +319,8 @@ func (c *Cutter) emitAlternate(a *alternate, p *mainPart, frames []media.Unit) e
 	}
 	for i := range chunks {
 		chunk, last := &chunks[i], i == len(chunks)-1
-		chunk.Segment, chunk.Part, chunk.EndsPart, chunk.EndsSegment = p.segment, a.part, last, last && p.endsSegment
+		chunk.Segment, chunk.Part = p.segment, a.part
+		chunk.EndsPart, chunk.EndsSegment = last, last && p.endsSegment
 		chunk.Unrecorded = p.unrecorded
 		if err := c.alternateOut.AppendAlternate(a.id, chunk); err != nil {
 			return err
@@ -412,7 +351,8 @@ func (c *Cutter) beginAlternate(a *alternate, p *mainPart) error {
 	for n := range init.Tracks {
 		r.Tracks = append(r.Tracks, init.Tracks[n].ID)
 	}
-	init.Alternates, init.Data = []media.Rendition{r}, map[media.RenditionID][]byte{media.Main: data, a.id: data}
+	init.Alternates = []media.Rendition{r}
+	init.Data = map[media.RenditionID][]byte{media.Main: data, a.id: data}
 	a.init, a.segment, a.part = p.init, p.segment, 0
 	c.nextAlternateSegment[a.id] = p.segment + 1
 	return c.alternateOut.BeginAlternate(&init)

@@ -46,6 +46,17 @@ func (q *sampleQueue) drop(n int, length int64) {
 	q.length -= length
 }
 
+// framesWithin returns how many of the first frames fit into room, and their total duration. The
+// first frame counts even if it does not fit. The queue must not be empty.
+func (q *sampleQueue) framesWithin(room int64) (n int, length int64) {
+	n, length = 1, q.samples[0].Duration
+	for n < len(q.samples) && length+q.samples[n].Duration <= room {
+		length += q.samples[n].Duration
+		n++
+	}
+	return n, length
+}
+
 // writeAudio handles a unit of the audio track.
 func (c *Cutter) writeAudio(u *media.Unit) error {
 	audio := c.audio
@@ -124,7 +135,8 @@ func (c *Cutter) emitAudioOnly(u *media.Unit, length, target int64) error {
 	}
 	// End the part if no further frame fits, or if it is long enough and no further whole chunk
 	// fits.
-	endsPart := full || isLongEnough(filled, target) && filled+int64(c.framesPerAudioOnlyChunk)*audio.frameTicks > target
+	hasRoomForChunk := filled+int64(c.framesPerAudioOnlyChunk)*audio.frameTicks <= target
+	endsPart := full || (isLongEnough(filled, target) && !hasRoomForChunk)
 	ends := endFlags{part: endsPart, segment: endsPart && c.segmentEnds(audio.duration(filled))}
 	return c.emitAudio(len(c.audioQueue.samples), c.framesPerAudioOnlyChunk, ends)
 }
@@ -157,10 +169,13 @@ func (c *Cutter) addAudio(endsPart bool) error {
 // and marks the segment as full.
 func (c *Cutter) dueAudioFrames(videoTime int64) int {
 	audio := c.audio
-	until, limit, queued := audio.ticks(c.video.duration(videoTime)), audio.ticks(maxQueuedAudio), c.audioQueue.length
+	until := audio.ticks(c.video.duration(videoTime))
+	limit := audio.ticks(maxQueuedAudio)
+	queued := c.audioQueue.length
 	room := audio.ticks(segmentLimit) - c.segment.audioTicks
 	for i := range c.audioQueue.samples {
-		if audio.written-queued >= until && queued <= limit {
+		frameStart := audio.written - queued
+		if frameStart >= until && queued <= limit {
 			return i
 		}
 		length := c.audioQueue.samples[i].Duration
@@ -184,7 +199,9 @@ func (c *Cutter) emitAudioParts(final bool) error {
 		// Include the audio that would have fitted in a full part, to avoid a tiny extra part for
 		// the last frame or two.
 		end := audio.ticks(c.video.duration(c.video.written-c.part.videoTicks)) + target
-		if final && audio.written <= end && c.segment.audioTicks+c.audioQueue.length < audio.ticks(segmentLimit) {
+		fitsOpenPart := audio.written <= end
+		fitsSegment := c.segment.audioTicks+c.audioQueue.length < audio.ticks(segmentLimit)
+		if final && fitsOpenPart && fitsSegment {
 			return c.emitAudio(len(c.audioQueue.samples), c.framesPerChunk, endFlags{part: true, segment: true})
 		}
 		// More parts follow, and only the last part of a segment may be short.
@@ -201,11 +218,7 @@ func (c *Cutter) emitAudioParts(final bool) error {
 		if !final && c.audioQueue.length+audio.frameTicks <= room {
 			return nil
 		}
-		n, length := 1, c.audioQueue.samples[0].Duration
-		for n < len(c.audioQueue.samples) && length+c.audioQueue.samples[n].Duration <= room {
-			length += c.audioQueue.samples[n].Duration
-			n++
-		}
+		n, length := c.audioQueue.framesWithin(room)
 		if c.segment.audioTicks+length >= audio.ticks(segmentLimit) {
 			c.closeSegment()
 		}

@@ -92,11 +92,17 @@ type Cutter struct {
 func New(live media.LiveID, epoch media.Epoch, position media.Position, out Output, cfg Config) *Cutter {
 	alternateOut, _ := out.(AlternateOutput)
 	return &Cutter{
-		alternateOut: alternateOut, nextAlternateSegment: map[media.RenditionID]uint64{},
-		live: live, epoch: epoch, out: out, cfg: cfg.withDefaults(),
-		partTarget: position.PartTarget, audioPartTarget: position.AudioPartTarget, targetsFixed: position.PartTarget > 0,
-		hasEarlierMedia: position.Discontinuity,
-		segment:         segment{number: position.Segment},
+		live:                 live,
+		epoch:                epoch,
+		out:                  out,
+		cfg:                  cfg.withDefaults(),
+		partTarget:           position.PartTarget,
+		audioPartTarget:      position.AudioPartTarget,
+		targetsFixed:         position.PartTarget > 0,
+		hasEarlierMedia:      position.Discontinuity,
+		segment:              segment{number: position.Segment},
+		alternateOut:         alternateOut,
+		nextAlternateSegment: map[media.RenditionID]uint64{},
 	}
 }
 
@@ -159,7 +165,8 @@ func splitTracks(tracks []media.Track) (video, audio *media.Track, err error) {
 			return nil, nil, fmt.Errorf("duplicate %v track: %w", k, ErrTracks)
 		}
 	}
-	if len(tracks) == 0 || video != nil && audio != nil && video.ID == audio.ID {
+	sharesID := video != nil && audio != nil && video.ID == audio.ID
+	if len(tracks) == 0 || sharesID {
 		return nil, nil, ErrTracks
 	}
 	return video, audio, nil
@@ -171,12 +178,12 @@ func (c *Cutter) chooseTargets(hasVideo bool) {
 	if c.audioPartTarget == 0 {
 		c.audioPartTarget = c.cfg.AudioPartTarget
 	}
-	switch {
-	case c.targetsFixed:
-	case hasVideo:
+	if c.targetsFixed {
+		return
+	}
+	c.partTarget = c.audioPartTarget
+	if hasVideo {
 		c.partTarget = c.cfg.PartTarget
-	default:
-		c.partTarget = c.audioPartTarget
 	}
 }
 
@@ -275,11 +282,19 @@ func (c *Cutter) emit(t *track, dts int64, samples []cmaf.Sample, u *media.Unit,
 	}
 	c.updateUnrecorded(t, dts)
 	chunk := &media.Chunk{
-		Live: c.live, Epoch: c.epoch, Seq: c.seq,
-		Track: t.ID, DTS: dts, Timescale: t.Timescale, Independent: u == nil || u.Independent(),
-		Segment: c.segment.number, Part: c.segment.partNumber, EndsPart: flags.part, EndsSegment: flags.segment,
-		Unrecorded: c.unrecorded,
-		Data:       cmaf.Chunk(nil, uint32(c.seq+1), t.ID, dts, samples),
+		Live:        c.live,
+		Epoch:       c.epoch,
+		Seq:         c.seq,
+		Track:       t.ID,
+		DTS:         dts,
+		Timescale:   t.Timescale,
+		Independent: u == nil || u.Independent(),
+		Segment:     c.segment.number,
+		Part:        c.segment.partNumber,
+		EndsPart:    flags.part,
+		EndsSegment: flags.segment,
+		Unrecorded:  c.unrecorded,
+		Data:        cmaf.Chunk(nil, uint32(c.seq+1), t.ID, dts, samples),
 	}
 	for i := range samples {
 		chunk.Duration += samples[i].Duration

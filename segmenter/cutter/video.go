@@ -5,8 +5,11 @@ import (
 	"shoal/segmenter/cmaf"
 )
 
+// A unit is one encoded frame. Durations are in the video track's ticks. The part target is the
+// longest allowed duration of a part, and lag is how far a frame may be shortened to meet it.
+
 // writeVideo handles a unit of the video track, emitting it as a chunk immediately. next is the
-// following unit if that is known, or else nil.
+// following unit, which is known only when the source is a file (see Config.File), or else nil.
 func (c *Cutter) writeVideo(u, next *media.Unit) error {
 	video := c.video
 	c.recordArrival(video, u)
@@ -17,20 +20,26 @@ func (c *Cutter) writeVideo(u, next *media.Unit) error {
 	target := video.ticks(c.partTarget)
 	length, lag := video.nominalDuration(u, target), video.allowedLag(target)
 	if next != nil {
-		length, lag = min(video.durationUntil(next, length), video.ticks(targetDuration)), 0
+		// The frame's real duration is known, so it need not be estimated.
+		length = min(video.durationUntil(next, length), video.ticks(targetDuration))
+		lag = 0
 	}
-	exceedsPart := next != nil && length > target
+	exceedsPart := next != nil && length > target // such a frame is kept whole, in an overlong part
 
 	isKeyframe := u.Independent()
 	if isKeyframe {
 		c.measureKeyframes(u.DTS)
 	}
 	var err error
-	switch filled := c.part.videoTicks; {
-	case isKeyframe && c.keyframeEndsSegment(), exceedsPart && c.segment.length+c.partLength()+video.duration(length) >= segmentLimit:
+	filled := c.part.videoTicks
+	switch {
+	case isKeyframe && c.keyframeEndsSegment():
 		err = c.endPart(true) // and the segment
-	// End only the part, so that a keyframe starts a new one or because the frame does not fit.
-	case isKeyframe && isLongEnough(filled, target), overflows(filled, length, target, lag):
+	case exceedsPart && c.segment.length+c.partLength()+video.duration(length) >= segmentLimit:
+		err = c.endPart(true) // and the segment, which has no room for the frame
+	case isKeyframe && isLongEnough(filled, target):
+		err = c.endPart(false) // so that the keyframe starts a new part
+	case overflows(filled, length, target, lag):
 		err = c.endPart(false)
 	}
 	if err != nil {

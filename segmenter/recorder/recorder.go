@@ -163,26 +163,14 @@ func (r *Recorder) run(opened chan<- struct{}, release func()) {
 	defer timer.Stop()
 	// Start in fast mode, which polls on every change: an encoder may start or resume by sending a
 	// file as fast as it can.
-	pollOnChange, wasIdle, measuredSince, newMedia := true, true, time.Now(), time.Duration(0)
+	mode := pollMode{onChange: true, wasIdle: true, measuredSince: time.Now()}
 	for {
 		changed := r.stream.Changed()
 		now := time.Now()
-		newMedia += r.poll(now, false)
-		// Measure once per poll interval. The margin allows for a previous poll that ran slightly
-		// late.
-		if now.Sub(measuredSince) >= pollInterval-pollInterval/10 {
-			// Stay in fast mode while the stream is idle or sends media much faster than real time.
-			// After a pause, stay in fast mode for one more interval, so that the rate is measured
-			// from when media resumes.
-			pollOnChange, wasIdle = wasIdle || newMedia == 0 || newMedia >= fastPollThreshold, newMedia == 0
-			measuredSince, newMedia = now, 0
-		}
+		mode.update(now, r.poll(now, false))
 		// A nil channel leaves only the timer. Fast polling is useless while nothing can be
 		// written.
-		if r.openErr != nil {
-			changed = nil
-		}
-		if !pollOnChange {
+		if r.openErr != nil || !mode.onChange {
 			changed = nil
 		}
 		timer.Reset(now.Truncate(pollInterval).Add(pollInterval).Sub(now))
@@ -207,7 +195,12 @@ func (r *Recorder) run(opened chan<- struct{}, release func()) {
 func (r *Recorder) addWriters(v view) {
 	for _, rendition := range v[min(len(r.writers), len(v)):] {
 		id := rendition.id
-		r.writers = append(r.writers, &renditionWriter{id: id, dir: r.dir, cfg: &r.cfg, hasGap: slices.Contains(r.resumedRenditions, id)})
+		r.writers = append(r.writers, &renditionWriter{
+			id:     id,
+			dir:    r.dir,
+			cfg:    &r.cfg,
+			hasGap: slices.Contains(r.resumedRenditions, id),
+		})
 	}
 }
 
@@ -250,20 +243,23 @@ func (r *Recorder) pollWindow(rw *renditionWriter, w *live.Window, now time.Time
 
 // updateProgress updates the progress, and calls r.onFault when a fault starts or ends.
 func (r *Recorder) updateProgress() {
-	fault, gaps := r.openErr, 0
+	main := r.writers[0]
+	window := cmp.Or(main.window, r.stream.Window(media.Main), new(live.Window))
 	p := Progress{
 		Bytes:       r.base.Bytes,
 		Duration:    r.base.Duration,
-		Lost:        r.writers[0].lost,
-		HasFallback: r.base.HasFallback || r.writers[0].hasFallback,
+		Lost:        main.lost,
+		HasFallback: r.base.HasFallback || main.hasFallback,
+		Unrecorded:  main.unrecorded,
+		Synced:      main.synced,
+		Unreceived:  main.unreceived,
+		Received:    main.synced + main.unsynced + main.lost - main.unreceived + main.unwritten(window),
 	}
-	main := r.writers[0]
-	window := cmp.Or(main.window, r.stream.Window(media.Main), new(live.Window))
-	p.Unrecorded, p.Synced, p.Unreceived = main.unrecorded, main.synced, main.unreceived
-	p.Received = main.synced + main.unsynced + main.lost - main.unreceived + main.unwritten(window)
+	gaps := 0
 	for _, rw := range r.writers {
 		gaps += rw.gaps
 	}
+	fault := r.openErr
 	for _, rw := range r.allWriters() {
 		bytes, duration := rw.progress()
 		p.Bytes += bytes
@@ -278,7 +274,7 @@ func (r *Recorder) updateProgress() {
 	p.Err = fault
 	// The stream keeps the segments from firstUnwritten on in memory for this recorder.
 	if fault == nil {
-		r.firstUnwritten.Store(max(r.writers[0].nextSegment, r.cfg.From))
+		r.firstUnwritten.Store(max(main.nextSegment, r.cfg.From))
 	} else {
 		// Ask for none, because a full or failed disk must not tie up scarce memory.
 		r.firstUnwritten.Store(math.MaxUint64)
@@ -286,6 +282,11 @@ func (r *Recorder) updateProgress() {
 	r.mu.Lock()
 	r.progress, r.seen = p, window.Recordable
 	r.mu.Unlock()
+	r.setFault(fault)
+}
+
+// setFault records the current fault, or nil, and calls r.onFault when a fault starts or ends.
+func (r *Recorder) setFault(fault error) {
 	previous := r.fault
 	r.fault = fault
 	if fault != nil {
@@ -308,7 +309,7 @@ func (r *Recorder) isPastLimit(e media.Epoch) bool {
 		return false
 	}
 	// A provisional epoch has the N of the epoch that it builds on, and a P above 0.
-	return e.N > *limit || e.N == *limit && e.P > 0
+	return e.N > *limit || (e.N == *limit && e.P > 0)
 }
 
 // HandOver declares that another recording has the segments from number n onwards, so that Finish

@@ -98,20 +98,10 @@ func (rw *renditionWriter) poll(w *live.Window, now time.Time, final bool) (newM
 // seekStart finds the first segment to record when it is first called. On later calls, it skips
 // segments that left the window before they could be recorded.
 func (rw *renditionWriter) seekStart(w *live.Window) {
-	newest := w.Last()
-	if !rw.started && newest.Number < rw.cfg.From {
+	if !rw.started && w.Last().Number < rw.cfg.From {
 		return
 	}
-	// Older segments may still be in memory before the first one that the window lists. Go back to
-	// the oldest that has yet to be recorded.
-	oldest := w.First()
-	for {
-		previous := w.Segment(oldest.Number - 1)
-		if previous == nil || previous.Number < max(rw.nextSegment, rw.cfg.From) {
-			break
-		}
-		oldest = previous
-	}
+	oldest := rw.oldestPending(w)
 	switch {
 	case !rw.started:
 		rw.started = true
@@ -132,45 +122,31 @@ func (rw *renditionWriter) seekStart(w *live.Window) {
 		}
 		rw.unreceived += max(0, lost-expired)
 	}
-	// Note how far the current timeline has come, so that skip can count what is lost of it. If a
-	// new init segment has begun, that is the end of the segment before it.
-	s := newest
+	rw.updateSeenEnd(w)
+}
+
+// oldestPending returns the oldest segment in memory that has yet to be recorded, which may precede
+// the segments that the window lists. It returns no later segment than the first listed one.
+func (rw *renditionWriter) oldestPending(w *live.Window) *media.Segment {
+	oldest := w.First()
+	for {
+		previous := w.Segment(oldest.Number - 1)
+		if previous == nil || previous.Number < max(rw.nextSegment, rw.cfg.From) {
+			return oldest
+		}
+		oldest = previous
+	}
+}
+
+// updateSeenEnd notes how far the current timeline has come, so that skip can count what is lost of
+// it. If a new init segment has begun, that is the end of the segment before it.
+func (rw *renditionWriter) updateSeenEnd(w *live.Window) {
+	s := w.Last()
 	if s.Init != rw.timeline {
 		s = w.Segment(s.Init.Segment - 1)
 	}
 	if s != nil && s.Init == rw.timeline {
 		rw.seenEnd = max(rw.seenEnd, s.Start+s.Duration)
-	}
-}
-
-// skip continues recording at s, and counts the unwritten media before it as lost. It returns that
-// duration.
-func (rw *renditionWriter) skip(s *media.Segment) time.Duration {
-	lost := max(0, s.Start-rw.recordedEnd)
-	// Times cannot be compared across init segments. Add the unwritten end of the old timeline and
-	// the start of the new one up to s.
-	if rw.timeline != s.Init {
-		lost = max(0, rw.seenEnd-rw.recordedEnd)
-		if s.Number > s.Init.Segment {
-			lost += max(0, s.Start-s.Init.Start)
-		}
-	}
-	rw.nextSegment, rw.timeline, rw.recordedEnd, rw.seenEnd = s.Number, s.Init, s.Start, s.Start
-	if rw.partsWritten > 0 && rw.w != nil {
-		// A partial segment is useless, so discard it. The loss counts from its start.
-		if err := rw.w.Rollback(); err != nil {
-			rw.abandon()
-		}
-	}
-	rw.partsWritten, rw.hasGap = 0, true
-	rw.addLost(lost)
-	return lost
-}
-
-func (rw *renditionWriter) addLost(d time.Duration) {
-	rw.lost += d
-	if rw.id == media.Main {
-		rw.cfg.Metrics.addLost(d)
 	}
 }
 
@@ -182,7 +158,9 @@ func (rw *renditionWriter) writeParts(w *live.Window, final bool) (newMedia time
 			return newMedia, nil
 		}
 		if rw.cfg.DropoutOf != "" && !s.Complete {
-			return newMedia, nil // it may yet get the flag
+			// Whether a recording of a dropout includes a segment depends on the segment's flags,
+			// which can change until it is complete.
+			return newMedia, nil
 		}
 		if rw.cfg.omits(s) {
 			if err := rw.omit(s); err != nil {
@@ -284,12 +262,8 @@ func (rw *renditionWriter) finishSegment(s *media.Segment) error {
 
 // ensureRun starts a new run for a segment, unless the segment continues the open run.
 func (rw *renditionWriter) ensureRun(s *media.Segment) error {
-	if rw.partsWritten > 0 && rw.w != nil {
-		return nil
-	}
-	if runDuration := rw.cfg.runDuration(); rw.w != nil {
-		full := runDuration > 0 && rw.w.Duration() >= runDuration
-		if rw.init == s.Init && !rw.hasGap && !full && rw.w.NextNumber() == s.Number {
+	if rw.w != nil {
+		if rw.partsWritten > 0 || rw.continuesRun(s) {
 			return nil
 		}
 		if err := rw.close(); err != nil {
@@ -328,12 +302,21 @@ func (rw *renditionWriter) ensureRun(s *media.Segment) error {
 	return nil
 }
 
+// continuesRun reports whether a new segment can be appended to the open run.
+func (rw *renditionWriter) continuesRun(s *media.Segment) bool {
+	runDuration := rw.cfg.runDuration()
+	full := runDuration > 0 && rw.w.Duration() >= runDuration
+	return rw.init == s.Init && !rw.hasGap && !full && rw.w.NextNumber() == s.Number
+}
+
 // flushIfDue writes the buffered parts if a write is due, and syncs the files if a sync is due.
 func (rw *renditionWriter) flushIfDue(now time.Time, final bool) error {
 	if rw.w == nil {
 		return nil
 	}
-	if buffered := rw.w.Buffered(); buffered > 0 && (final || buffered >= batchBytes || now.Sub(rw.flushedAt) >= writeInterval) {
+	buffered := rw.w.Buffered()
+	isWriteDue := final || buffered >= batchBytes || now.Sub(rw.flushedAt) >= writeInterval
+	if buffered > 0 && isWriteDue {
 		bytesBefore, start := rw.w.Bytes(), time.Now()
 		if err := rw.w.Flush(); err != nil {
 			return err
@@ -354,22 +337,6 @@ func (rw *renditionWriter) flushIfDue(now time.Time, final bool) error {
 }
 
 func (rw *renditionWriter) markSynced() { rw.synced, rw.unsynced = rw.synced+rw.unsynced, 0 }
-
-// passedIn returns how much of w.Recordable precedes the next segment.
-func (rw *renditionWriter) passedIn(w *live.Window) time.Duration {
-	return w.Recordable - rw.unwritten(w)
-}
-
-// unwritten returns the duration of the complete segments in w that have yet to be written.
-func (rw *renditionWriter) unwritten(w *live.Window) time.Duration {
-	var total time.Duration
-	for _, s := range w.Retained() {
-		if s.Number >= max(rw.nextSegment, rw.cfg.From) && s.Complete && !rw.cfg.omits(s) {
-			total += s.Duration
-		}
-	}
-	return total
-}
 
 // fail pauses recording after an error. Completed segments are kept, and the open segment is
 // retried for as long as it is in memory.
@@ -420,15 +387,7 @@ func (rw *renditionWriter) close() error {
 // the segments from number *end onwards belong to another recording and are not counted.
 func (rw *renditionWriter) finish(end *uint64) error {
 	if rw.window != nil && rw.started {
-		for s := rw.window.Segment(rw.nextSegment); s != nil && (end == nil || s.Number < *end); s = rw.window.Segment(s.Number + 1) {
-			if rw.cfg.omits(s) {
-				continue
-			}
-			rw.addLost(s.Duration)
-			if !s.Complete || s.Absent() {
-				rw.unreceived += s.Duration
-			}
-		}
+		rw.loseUnwritten(end)
 	}
 	if rw.w == nil {
 		return nil

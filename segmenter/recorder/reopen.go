@@ -47,7 +47,7 @@ func (c *Config) checkStorage() error {
 func needsReopen(err error) bool {
 	_, fromStorage := errors.AsType[storageError](err)
 	_, fromSystem := errors.AsType[syscall.Errno](err)
-	return fromStorage || fromSystem && !errors.Is(err, ErrNoRoom)
+	return fromStorage || (fromSystem && !errors.Is(err, ErrNoRoom))
 }
 
 // checkFiles closes the files if their disk has failed or changed, and tries to open the recording
@@ -132,16 +132,24 @@ func (rw *renditionWriter) follow(w *live.Window) {
 // resume continues after the last segment that has survived in rec. Segments that never reached the
 // disk are written again if they are still in memory.
 func (rw *renditionWriter) resume(rec *recording.Recording) {
-	rw.dir, rw.bytes, rw.duration, rw.retryAt = rec.Dir(), 0, 0, time.Time{}
+	rw.dir = rec.Dir()
+	rw.bytes, rw.duration = 0, 0 // Recorder.base now counts what is on the disk
+	rw.retryAt = time.Time{}
 	written := &rw.latest
 	// This writer has written nothing yet, so the runs on the disk are from an earlier recorder.
 	if written.init == nil && len(rec.Runs(rw.id)) > 0 {
 		rw.hasGap = true
 	}
-	if !written.unsynced {
-		return
+	if written.unsynced {
+		written.unsynced = false
+		rw.recoverLatestRun(rec)
 	}
-	written.unsynced = false
+}
+
+// recoverLatestRun compares what was written to the latest run with what the disk holds of it, and
+// moves the writer back to where the run ends on the disk.
+func (rw *renditionWriter) recoverLatestRun(rec *recording.Recording) {
+	written := &rw.latest
 	// Find where the latest run ends on the disk, which may be before the end of what was written
 	// to it.
 	next, end := written.run.First, written.start
@@ -150,17 +158,21 @@ func (rw *renditionWriter) resume(rec *recording.Recording) {
 		next, end = last[0].Number+1, last[0].Start+last[0].Duration
 	}
 	// What the disk still holds counts as synced. The rest is written again or counted as lost.
-	rw.synced, rw.unsynced = max(0, rw.synced+rw.unsynced-(written.end-end)), 0
+	missing := written.end - end
+	rw.synced = max(0, rw.synced+rw.unsynced-missing)
+	rw.unsynced = 0
 	// If the writer has skipped past this run since, the missing end is not written again.
 	if rw.nextSegment > max(written.next, next) {
-		rw.addLost(max(0, written.end-end)) // skip has counted the rest
+		rw.addLost(max(0, missing)) // skip has counted the rest
 		return
 	}
 	// Move the writer back to where the run ends on the disk, so that it writes the rest again.
-	rw.passed -= written.end - end
+	rw.passed -= missing
 	rw.nextSegment, rw.timeline, rw.recordedEnd = next, written.init, end
 	// If a run that followed a gap has lost all of its segments, the next run must mark that gap.
-	rw.hasGap = rw.hasGap || count == 0 && written.run.Discontinuity
+	if count == 0 && written.run.Discontinuity {
+		rw.hasGap = true
+	}
 	// Repair may have kept only the first chunks of the run's last segment. In that case the rest
 	// of that segment is lost, and the next run follows a gap.
 	s := rw.window.Segment(next - 1)

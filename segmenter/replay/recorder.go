@@ -255,8 +255,14 @@ func toRecorded(s recording.Summary) *broadcast.Recorded {
 		return nil
 	}
 	return &broadcast.Recorded{
-		Duration: s.Duration, Bytes: s.Bytes, Width: s.Width, Height: s.Height, FrameRate: s.Rate, Video: s.HasVideo, Audio: s.HasAudio,
-		Fallback: s.HasFallback,
+		Duration:  s.Duration,
+		Bytes:     s.Bytes,
+		Width:     s.Width,
+		Height:    s.Height,
+		FrameRate: s.Rate,
+		Video:     s.HasVideo,
+		Audio:     s.HasAudio,
+		Fallback:  s.HasFallback,
 	}
 }
 

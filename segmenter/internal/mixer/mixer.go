@@ -133,12 +133,15 @@ func (m *Mixer) poll(ctx context.Context, now time.Time) (isMixing bool) {
 		m.original.stop()
 	}
 	// A node that has stopped ingesting the parent still mixes the segments that are left.
-	isMixing = len(m.tracks) > 0 && (m.isLocal || w != nil && m.next <= w.Last().Number)
+	isMixing = len(m.tracks) > 0 && (m.isLocal || m.hasSegmentsLeft(w))
 	m.mu.Lock()
 	defer m.mu.Unlock()
 	m.pending, m.isMixing = m.next, isMixing
 	return isMixing
 }
+
+// hasSegmentsLeft reports whether the parent's window, which may be nil, has unmixed segments.
+func (m *Mixer) hasSegmentsLeft(w *live.Window) bool { return w != nil && m.next <= w.Last().Number }
 
 // plan adds and removes tracks. Nothing is kept of what arrived before a language was added, or was
 // still waiting when it was removed.
@@ -267,7 +270,8 @@ func (m *Mixer) Flush(end uint64) {
 		m.flushEnd = max(m.flushEnd, end)
 		return m.isMixing && m.pending < end
 	}
-	for deadline := time.Now().Add(flushTimeout); isPending() && time.Now().Before(deadline); {
+	deadline := time.Now().Add(flushTimeout)
+	for isPending() && time.Now().Before(deadline) {
 		time.Sleep(pollInterval / 2)
 	}
 }

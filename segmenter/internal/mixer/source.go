@@ -86,8 +86,8 @@ func (s *source) observe(stream *live.Stream, now time.Time) {
 	r.window, r.edge = w, edge
 }
 
-// convert runs ffmpeg for as long as an interpreter sends another codec than Opus. If that fails,
-// nothing is recorded of them, which the health check reports.
+// convert runs ffmpeg for as long as an interpreter sends a codec other than Opus. If ffmpeg fails,
+// that interpreter is not recorded, which the health check reports.
 func (s *source) convert(ctx context.Context, box *sandbox.Sandbox, now time.Time) {
 	for i, r := range s.runs {
 		audio := r.init.Track(media.Audio)
