@@ -122,22 +122,33 @@ func (s *Server) Handle(node string, c net.Conn) {
 		_ = previous.conn.Close()
 	}
 	ended := make(chan struct{})
-	s.wg.Go(func() {
-		for {
-			select {
-			case f := <-link.queue:
-				if writeFrame(c, &f) != nil {
-					_ = c.Close()
-				}
-			case <-ended:
-				return
+	s.wg.Go(func() { link.writeQueued(ended) })
+	s.applyForwardedFrames(node, c)
+	close(ended)
+	s.removeInbound(node, link)
+}
+
+// writeQueued sends the queued frames until ended is closed. A failed write closes the connection.
+func (n *nodeConn) writeQueued(ended <-chan struct{}) {
+	for {
+		select {
+		case f := <-n.queue:
+			if writeFrame(n.conn, &f) != nil {
+				_ = n.conn.Close()
 			}
+		case <-ended:
+			return
 		}
-	})
-	for r := bufio.NewReader(c); ; {
+	}
+}
+
+// applyForwardedFrames applies the messages of another node's players to the swarms, until c ends.
+func (s *Server) applyForwardedFrames(node string, c net.Conn) {
+	r := bufio.NewReader(c)
+	for {
 		f, err := readFrame(r)
 		if err != nil {
-			break
+			return
 		}
 		from := swarm.Socket{Node: node, Number: f.number}
 		if hasDisconnected := f.text == nil; hasDisconnected {
@@ -146,9 +157,12 @@ func (s *Server) Handle(node string, c net.Conn) {
 		}
 		s.applyMessage(from, f.location, f.text)
 	}
-	close(ended)
+}
+
+// removeInbound forgets a node's connection and removes that node's peers, unless a newer
+// connection from the node has replaced this one.
+func (s *Server) removeInbound(node string, link *nodeConn) {
 	s.mu.Lock()
-	// Remove the node's peers, unless a newer connection from that node has replaced this one.
 	isCurrent := s.inbound[node] == link
 	if isCurrent {
 		delete(s.inbound, node)
@@ -228,7 +242,8 @@ func (h *hostLink) open(node string) net.Conn {
 	}
 	s.wg.Go(func() {
 		defer c.Close() // makes the next write fail
-		for r := bufio.NewReader(c); ; {
+		r := bufio.NewReader(c)
+		for {
 			f, err := readFrame(r)
 			if err != nil {
 				return

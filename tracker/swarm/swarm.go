@@ -125,8 +125,7 @@ func (s *Swarms) Hear(now time.Time, from Socket, location Location, m *wire.Mes
 	if len(sw.list) < smallSwarmSize {
 		interval = smallSwarmInterval
 	}
-	count := wire.Count{Whole: sw.seederCount, Partial: len(sw.list) - sw.seederCount}
-	messages := []Envelope{{To: from, Text: wire.AppendAnnounced(nil, sw.id, interval, count)}}
+	messages := []Envelope{{To: from, Text: wire.AppendAnnounced(nil, sw.id, interval, sw.peerCounts())}}
 	for i, recipient := range sw.chooseRecipients(now, p, len(m.Offers), localOnly) {
 		recipient.addPending(pendingOffer{p, m.Offers[i].ID})
 		messages = append(messages, Envelope{To: recipient.socket, Text: wire.AppendOffer(nil, sw.id, p.id, &m.Offers[i])})
@@ -139,10 +138,14 @@ func (s *Swarms) count(ids []wire.ID) []wire.Count {
 	counts := make([]wire.Count, len(ids))
 	for i, id := range ids {
 		if sw := s.byID[id]; sw != nil {
-			counts[i] = wire.Count{Whole: sw.seederCount, Partial: len(sw.list) - sw.seederCount}
+			counts[i] = sw.peerCounts()
 		}
 	}
 	return counts
+}
+
+func (sw *swarm) peerCounts() wire.Count {
+	return wire.Count{Whole: sw.seederCount, Partial: len(sw.list) - sw.seederCount}
 }
 
 // findOrAddPeer finds or creates the sender of m. It returns nil for an unknown sender that is only
@@ -172,7 +175,8 @@ func (s *Swarms) findOrAddPeer(now time.Time, from Socket, location Location, m 
 		s.byID[m.Swarm] = sw
 	}
 	p = &peer{swarm: sw, index: len(sw.list), id: m.Peer, socket: from, location: location, lastSeen: now, halvedAt: now}
-	sw.peers[p.id], sw.list = p, append(sw.list, p)
+	sw.peers[p.id] = p
+	sw.list = append(sw.list, p)
 	s.bySocket[from] = append(s.bySocket[from], p)
 	s.peerCount++
 	return p, ""
@@ -256,8 +260,9 @@ func (s *Swarms) Expire(now time.Time) {
 // atLinkLimit halves p's link count for each linkTTL that has passed, and reports whether it is
 // still at least maxLinks.
 func (p *peer) atLinkLimit(now time.Time) bool {
-	for ; p.linkCount > 0 && now.Sub(p.halvedAt) >= linkTTL; p.halvedAt = p.halvedAt.Add(linkTTL) {
+	for p.linkCount > 0 && now.Sub(p.halvedAt) >= linkTTL {
 		p.linkCount /= 2
+		p.halvedAt = p.halvedAt.Add(linkTTL)
 	}
 	return p.linkCount >= maxLinks
 }
@@ -293,7 +298,7 @@ func (p *peer) forwardAnswer(now time.Time, m *wire.Message) []Envelope {
 	return []Envelope{{To: offerer.socket, Text: wire.AppendAnswer(nil, m)}}
 }
 
-// chooseRecipients selects up to n recipients for p's offers. It picks two fifths of them at
+// chooseRecipients selects up to n recipients for the sender's offers. It picks two fifths of them at
 // random, and fills the remaining slots with the nearest peers.
 func (sw *swarm) chooseRecipients(now time.Time, sender *peer, n int, localOnly bool) []*peer {
 	n = min(n, len(sw.list)-1)
@@ -314,7 +319,8 @@ func (sw *swarm) chooseRecipients(now time.Time, sender *peer, n int, localOnly 
 	// slot.
 	randomCount := (2*n + 2) / 5 // two fifths of n, rounded to the nearest whole number
 	for range 4 * randomCount {
-		if candidate := sw.list[rand.IntN(len(sw.list))]; len(chosen) < randomCount && eligible(candidate) {
+		candidate := sw.list[rand.IntN(len(sw.list))]
+		if len(chosen) < randomCount && eligible(candidate) {
 			chosen = append(chosen, candidate)
 		}
 	}
@@ -323,7 +329,8 @@ func (sw *swarm) chooseRecipients(now time.Time, sender *peer, n int, localOnly 
 	start := rand.IntN(len(sw.list))
 	for i := range min(len(sw.list), scanLimit) {
 		candidate := sw.list[(start+i)%len(sw.list)]
-		if tier := proximity(&sender.location, &candidate.location); len(byTier[tier]) < n && eligible(candidate) {
+		tier := proximity(&sender.location, &candidate.location)
+		if len(byTier[tier]) < n && eligible(candidate) {
 			byTier[tier] = append(byTier[tier], candidate)
 		}
 	}
