@@ -207,18 +207,24 @@ func (s *Store) sawLastEpoch(live media.LiveID, row *claimRow) bool {
 func (s *Store) proposeClaim(ctx context.Context, c claimCommand) (media.Epoch, media.Position, error) {
 	ctx, cancel := context.WithTimeout(ctx, claimTimeout)
 	defer cancel()
+	var unknownOutcome error // of an earlier attempt
 	for {
 		epoch, pos, err := s.propose(ctx, c)
-		isUnknown := errors.Is(err, state.ErrUnknownOutcome)
-		if isUnknown && ctx.Err() == nil {
-			_ = retry.Sleep(ctx, 50*time.Millisecond)
-			continue
+		if errors.Is(err, state.ErrUnknownOutcome) {
+			unknownOutcome = err
+			if retry.Sleep(ctx, 50*time.Millisecond) == nil {
+				continue
+			}
+			return epoch, pos, err
 		}
 		// If ctx ended before the proposal started, err is a plain context error. Mark it as
-		// ErrUnavailable, which tells the caller that the claim was definitely not committed.
-		isUnclassified := err != nil && !isUnknown && !errors.Is(err, state.ErrUnavailable)
-		if isUnclassified && ctx.Err() != nil {
+		// ErrUnavailable, which means that this attempt was definitely not committed.
+		if err != nil && ctx.Err() != nil && !errors.Is(err, state.ErrUnavailable) {
 			err = fmt.Errorf("%w: %w", state.ErrUnavailable, err)
+		}
+		// Such an attempt says nothing about an earlier one, which may still be committed.
+		if unknownOutcome != nil && errors.Is(err, state.ErrUnavailable) {
+			return epoch, pos, unknownOutcome
 		}
 		return epoch, pos, err
 	}

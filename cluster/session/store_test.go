@@ -204,6 +204,30 @@ func TestFailedWritesAreRetried(t *testing.T) {
 	})
 }
 
+// lostLeader loses the reply to the first proposal, and then has no leader.
+type lostLeader struct {
+	state.Proposer
+	hasProposed bool
+}
+
+func (l *lostLeader) Propose(context.Context, state.Command) (any, error) {
+	if l.hasProposed {
+		return nil, state.ErrUnavailable
+	}
+	l.hasProposed = true
+	return nil, state.ErrUnknownOutcome
+}
+
+func TestFailedRetryLeavesClaimUnknown(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		s := standaloneStore(&lostLeader{})
+		_, _, err := s.proposeClaim(t.Context(), claimCommand{Live: live, Node: "a"})
+		if !errors.Is(err, state.ErrUnknownOutcome) || errors.Is(err, state.ErrUnavailable) {
+			t.Errorf("got %v, want only ErrUnknownOutcome", err)
+		}
+	})
+}
+
 func TestStopReportsWriteFailure(t *testing.T) {
 	f := &failingProposer{}
 	s := standaloneStore(f)
