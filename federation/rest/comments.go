@@ -151,7 +151,7 @@ func (c *call) commentViewer() comments.Viewer {
 // threadsQuery is the query for listing a video's comment threads.
 type threadsQuery struct {
 	page
-	Sort string `json:"sort" rule:"line,max=40" default:"-createdAt" doc:"createdAt or totalReplies. Prefix with - for descending order."`
+	Sort string `json:"sort" rule:"line,max=40" default:"-createdAt" doc:"-createdAt, createdAt, or -totalReplies for the most replies first."`
 }
 
 func (a *API) getThreads(c *call, q *threadsQuery, _ *None) (shape.Threads, error) {
