@@ -68,15 +68,21 @@ func (im *importer) add(room string, t talks.Talk, isPause bool) error {
 		im.join(&im.Rooms[place.room].Talks[place.talk], t)
 		return nil
 	}
+	im.askAboutTitle(t, isPause)
+	countsAsBreak := choice.kind == breakRow || seemsBreak && choice.kind != talkRow
+	im.places[key] = im.insert(room, t, countsAsBreak)
+	return nil
+}
+
+// askAboutTitle asks if a title leaves open whether the entry is a break, or mentions a cancellation.
+// isPause says that the file calls the entry a break.
+func (im *importer) askAboutTitle(t talks.Talk, isPause bool) {
 	if isUnsureBreak(t.Title, t.Speakers) && !isPause {
 		im.ask(askBreak, im.row)
 	}
 	if mentionsCancellation(t.Title) {
 		im.ask(askCancelled, im.row)
 	}
-	countsAsBreak := choice.kind == breakRow || seemsBreak && choice.kind != talkRow
-	im.places[key] = im.insert(room, t, countsAsBreak)
-	return nil
 }
 
 func checkTimes(t talks.Talk) error {

@@ -42,33 +42,45 @@ func (im *importer) readArchive(data []byte) error {
 		return errWorkbook
 	}
 	remaining := uint64(maxFileBytes)
-	extensions := []string{".xml", ".csv", ".tsv", ".ics"}
+	extensions := []string{".xml", ".csv", ".tsv", ".ics"} // the most informative format first
 	for i, extension := range extensions {
-		for _, f := range archive.File {
-			if !hasExtension(f, extension) {
-				continue
-			}
-			// Entries can share their compressed data, so that counts too.
-			size := max(f.UncompressedSize64, f.CompressedSize64)
-			if size > remaining {
-				return fmt.Errorf("the unzipped files are larger than %d MiB", maxFileBytes>>20)
-			}
-			remaining -= size
-			if err := im.readArchived(f); err != nil && !errors.Is(err, errFormat) {
-				return fmt.Errorf("%s: %w", cleanText(path.Base(f.Name)), err)
-			}
+		remaining, err = im.readArchivedFormat(archive, extension, remaining)
+		if err != nil {
+			return err
 		}
-		if len(im.Rooms) > 0 {
-			if slices.ContainsFunc(archive.File, func(f *zip.File) bool { return hasExtension(f, extensions[i+1:]...) }) {
-				im.note(noteOtherFiles)
-			}
-			return nil
+		if len(im.Rooms) == 0 {
+			continue
 		}
+		isLessInformative := func(f *zip.File) bool { return hasExtension(f, extensions[i+1:]...) }
+		if slices.ContainsFunc(archive.File, isLessInformative) {
+			im.note(noteOtherFiles)
+		}
+		return nil
 	}
 	if im.defaults.partial && len(im.listed) > 0 {
 		return nil
 	}
 	return errors.New("the ZIP file has no .csv, .ics or schedule XML file with talks")
+}
+
+// readArchivedFormat reads the files with one extension, and skips those that are no program. They may
+// have budget bytes in all, and it returns what is left of that.
+func (im *importer) readArchivedFormat(archive *zip.Reader, extension string, budget uint64) (uint64, error) {
+	for _, f := range archive.File {
+		if !hasExtension(f, extension) {
+			continue
+		}
+		// Entries can share their compressed data, so that counts too.
+		size := max(f.UncompressedSize64, f.CompressedSize64)
+		if size > budget {
+			return 0, fmt.Errorf("the unzipped files are larger than %d MiB", maxFileBytes>>20)
+		}
+		budget -= size
+		if err := im.readArchived(f); err != nil && !errors.Is(err, errFormat) {
+			return 0, fmt.Errorf("%s: %w", cleanText(path.Base(f.Name)), err)
+		}
+	}
+	return budget, nil
 }
 
 // hasExtension reports whether a file has one of the extensions, and is neither hidden nor empty.

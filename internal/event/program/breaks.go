@@ -192,32 +192,46 @@ func judgeTitle(title, speakers string) verdict {
 	}
 	hasSpeakers := plainWord(speakers) != "" && !slices.Contains(nobody, plainWord(speakers))
 	phrases := splitPhrases(title)
-	var strongest meaning
-	// A clear phrase names a break even beside unknown words: a meal, or a pause that opens the title,
-	// as in "Break: visit the stands".
-	var hasOtherWord, hasTalkWord, hasClearPhrase bool
-	for i, p := range phrases {
-		hasOtherWord = hasOtherWord || p.hasOtherWord
-		hasTalkWord = hasTalkWord || p.hasTalkWord
-		if p.hasOtherWord || p.isRemark {
-			continue
-		}
-		strongest = max(strongest, p.strongest)
-		hasClearPhrase = hasClearPhrase || p.strongest == mealWord || p.strongest == pauseWord && p.endsClause && i == 0
-	}
+	evidence := weighPhrases(phrases)
 	// A title with unknown or talk words is a break only on clear evidence. Otherwise a social word
 	// such as "Networking" is enough, unless there are speakers, whose subject it may be.
 	switch {
-	case !hasOtherWord && hasSpeakers:
-		return sureVerdict(strongest > socialWord)
-	case !hasOtherWord:
-		return sureVerdict(strongest >= socialWord)
+	case !evidence.hasOtherWord && hasSpeakers:
+		return sureVerdict(evidence.strongest > socialWord)
+	case !evidence.hasOtherWord:
+		return sureVerdict(evidence.strongest >= socialWord)
 	case vocabulary[plainWord(title)] >= pauseWord: // spaced out, as in "L U N C H"
 		return surelyBreak
-	case hasClearPhrase && !hasTalkWord && !hasSpeakers:
+	case evidence.hasClearPhrase && !evidence.hasTalkWord && !hasSpeakers:
 		return surelyBreak
 	}
 	return judgeForm(phrases, hasSpeakers)
+}
+
+// titleEvidence is what the phrases of a title say together.
+type titleEvidence struct {
+	strongest    meaning // among the phrases that are no remarks and have no other words
+	hasOtherWord bool    // one that is unknown or a talkWord
+	hasTalkWord  bool
+	// A clear phrase names a break even beside unknown words: a meal, or a pause that opens the title,
+	// as in "Break: visit the stands".
+	hasClearPhrase bool
+}
+
+func weighPhrases(phrases []phrase) (e titleEvidence) {
+	for i, p := range phrases {
+		e.hasOtherWord = e.hasOtherWord || p.hasOtherWord
+		e.hasTalkWord = e.hasTalkWord || p.hasTalkWord
+		if p.hasOtherWord || p.isRemark {
+			continue
+		}
+		e.strongest = max(e.strongest, p.strongest)
+		isOpeningPause := i == 0 && p.strongest == pauseWord && p.endsClause
+		if p.strongest == mealWord || isOpeningPause {
+			e.hasClearPhrase = true
+		}
+	}
+	return e
 }
 
 func sureVerdict(isBreak bool) verdict {
@@ -283,7 +297,8 @@ func findBreaks(all []talks.Talk) []string {
 // skipBreaks moves s.Next past any breaks, unless a real talk is running. Without one, the room is
 // already in a break, so the crew's next press of Next talk is for a speaker, who must be recorded.
 func (s *snapshot) skipBreaks() {
-	if s.Next == nil || s.Now != nil && !slices.Contains(s.breaks, s.Now.ID) {
+	isInTalk := s.Now != nil && !slices.Contains(s.breaks, s.Now.ID)
+	if s.Next == nil || isInTalk {
 		return
 	}
 	next := slices.IndexFunc(s.Talks, func(t talks.Talk) bool { return t.ID == s.Next.ID })

@@ -59,14 +59,21 @@ func (r *csvReader) next() ([]string, error) {
 		if !slices.ContainsFunc(cells, isFilled) {
 			continue
 		}
-		// LazyQuotes would let an unclosed quote swallow the following rows.
-		if raw := r.text[from:r.csv.InputOffset()]; strings.Contains(raw, `"`) {
-			if _, err := newStrictReader(strings.NewReader(raw), r.csv.Comma).Read(); errors.Is(err, csv.ErrQuote) {
-				return nil, fmt.Errorf("line %d: a cell starts with a quotation mark, but does not end with one", r.line)
-			}
+		if r.hasUnclosedQuote(r.text[from:r.csv.InputOffset()]) {
+			return nil, fmt.Errorf("line %d: a cell starts with a quotation mark, but does not end with one", r.line)
 		}
 		return cells, nil
 	}
+}
+
+// hasUnclosedQuote reads a row's raw text again without LazyQuotes, which would let an unclosed quote
+// swallow the following rows.
+func (r *csvReader) hasUnclosedQuote(raw string) bool {
+	if !strings.Contains(raw, `"`) {
+		return false
+	}
+	_, err := newStrictReader(strings.NewReader(raw), r.csv.Comma).Read()
+	return errors.Is(err, csv.ErrQuote)
 }
 
 func isFilled(cell string) bool { return strings.TrimSpace(cell) != "" }

@@ -98,17 +98,17 @@ func parseBareDate(text string) (d writtenDate, ok bool) {
 	case count == 1 && serialDate.MatchString(text):
 		date := time.Date(1899, 12, 30+numbers[0], 0, 0, 0, 0, time.UTC) // spreadsheets count from 1899-12-30
 		return writtenDate{year: date.Year(), month: int(date.Month()), day: date.Day()}, true
-	case count == 1 && d.month > 0:
+	case count == 1 && d.month > 0: // May 17
 		d.day = numbers[0]
-	case count == 2 && d.month > 0 && numbers[0] > 31:
+	case count == 2 && d.month > 0 && numbers[0] > 31: // 2030 May 17
 		d.year, d.day = numbers[0], numbers[1]
-	case count == 2 && d.month > 0 && !dayRange.MatchString(text):
+	case count == 2 && d.month > 0 && !dayRange.MatchString(text): // 17 May 2030
 		d.day, d.year = numbers[0], numbers[1]
 	case !numericDate.MatchString(text), d.month > 0 && !fullDate.MatchString(text):
 		return d, false // the remaining forms are all numeric
-	case count == 3 && numbers[0] > 31:
+	case count == 3 && numbers[0] > 31: // 2030-05-17
 		d.year, d.month, d.day = numbers[0], numbers[1], numbers[2]
-	case count == 2, count == 3:
+	case count == 2, count == 3: // 17/05 or 17/05/2030
 		d.day, d.month = numbers[0], numbers[1]
 		// Dates with dots have the day first, unless that gives an impossible month.
 		d.swappable = d.month > 12 || !dottedDate.MatchString(text)
@@ -116,13 +116,25 @@ func parseBareDate(text string) (d writtenDate, ok bool) {
 			d.year = numbers[2]
 		}
 	}
-	if d.year < 10 && len(lastNumber) == 1 { // one digit is no year, as in "May 17, hall 2"
-		d.year = 0
+	d.year = fullYear(d.year, lastNumber)
+	return d, d.isPlausible()
+}
+
+// fullYear returns a year with its century, or 0 if there is none. lastNumber is the text of the
+// date's last number.
+func fullYear(year int, lastNumber string) int {
+	switch {
+	case year < 10 && len(lastNumber) == 1: // one digit is no year, as in "May 17, hall 2"
+		return 0
+	case 0 < year && year < 100:
+		return year + 2000
 	}
-	if 0 < d.year && d.year < 100 {
-		d.year += 2000
-	}
-	return d, min(d.day, d.month) > 0 && max(d.day, d.month) <= 31 && d.year <= 9999
+	return year
+}
+
+// isPlausible checks the ranges. The month may be as high as a day, because the two may be swapped.
+func (d writtenDate) isPlausible() bool {
+	return min(d.day, d.month) > 0 && max(d.day, d.month) <= 31 && d.year <= 9999
 }
 
 // monthOf returns the number of the month with a name or an abbreviation, or 0.

@@ -69,18 +69,18 @@ func parseRelativeDay(text string) (d relativeDay, ok bool) {
 	d.isCounted = slices.ContainsFunc(words, func(word string) bool { return slices.Contains(dayWords, word) })
 	for i, word := range words {
 		n, err := strconv.Atoi(word)
-		// spelled is the number that the word spells out, or 0.
-		spelled := 1 + slices.IndexFunc(numberWords, func(names []string) bool { return slices.Contains(names, word) })
+		isNumber := err == nil
+		spelled := spelledNumber(word)
 		switch {
-		case err == nil && (d.hasNumber || n > 31):
+		case isNumber && (d.hasNumber || n > 31): // a day has one number, which is at most 31
 			return d, false
-		case err == nil:
+		case isNumber:
 			d.number, d.hasNumber = n, true
 		case spelled > 0 && d.isCounted && !d.hasNumber:
 			d.number, d.hasNumber = spelled, true
 		case i == 0 && isWeekday(word): // "Th" and "Di" are also fillers
 			d.weekday = word
-		case slices.Contains(dayWords, word), slices.Contains(dayFillers, word):
+		case slices.Contains(dayWords, word), slices.Contains(dayFillers, word): // these add nothing
 		case d.weekday == "" && isWeekday(word):
 			d.weekday = word
 		default:
@@ -94,6 +94,11 @@ func parseRelativeDay(text string) (d relativeDay, ok bool) {
 	isUnambiguous := d.isCounted || len(d.weekday) > longestAbbreviation
 	standsAlone := !d.hasOthers && (d.weekday != "" || d.hasNumber)
 	return d, isUnambiguous || standsAlone
+}
+
+// spelledNumber returns the number that a word such as "second" spells out, or 0.
+func spelledNumber(word string) int {
+	return 1 + slices.IndexFunc(numberWords, func(names []string) bool { return slices.Contains(names, word) })
 }
 
 // isNamed reports whether the text was more than a number, which could be anything.

@@ -12,22 +12,7 @@ var dottedPair = regexp.MustCompile(`^\d\d?\.\d\d$`)
 // cell is normally read as a time, and an appended dot makes it a date. The dots are added only if the
 // file's first rows have times without a day, and every cell with a day and a time there can be a date.
 func markDottedDays(text string, separator rune) string {
-	hasDottedDay := false
-	hasPlainTime := false
-	for _, rec := range readSample(text, separator) {
-		for _, raw := range rec.cells[:min(len(rec.cells), maxHeadings)] {
-			_, _, hasDay := cutDate(cleanText(raw))
-			switch {
-			case isDottedDay(cleanText(raw)):
-				hasDottedDay = true
-			case hasDay: // this is surely a day with a time, so the file writes its times that way
-				return text
-			case isTime(raw):
-				hasPlainTime = true
-			}
-		}
-	}
-	if !hasDottedDay || !hasPlainTime {
+	if !needsDottedDays(readSample(text, separator)) {
 		return text
 	}
 	// Later rows may have further days, so every cell is looked at. A quoted one may hold the separator.
@@ -39,6 +24,26 @@ func markDottedDays(text string, separator rune) string {
 		}
 		return content + "." + raw[len(content):]
 	})
+}
+
+// needsDottedDays reports whether a file's first rows show that cells such as "Samstag 18.05" are dates.
+func needsDottedDays(sample []record) bool {
+	hasDottedDay := false
+	hasPlainTime := false
+	for _, rec := range sample {
+		for _, raw := range rec.cells[:min(len(rec.cells), maxHeadings)] {
+			_, _, hasDay := cutDate(cleanText(raw))
+			switch {
+			case isDottedDay(cleanText(raw)):
+				hasDottedDay = true
+			case hasDay: // this is surely a day with a time, so the file writes its times that way
+				return false
+			case isTime(raw):
+				hasPlainTime = true
+			}
+		}
+	}
+	return hasDottedDay && hasPlainTime
 }
 
 // isDottedDay reports whether a cell is a day's name and a pair of numbers that can be its date.

@@ -50,6 +50,7 @@ func splitHeading(heading string) (room string, role column, ok bool) {
 	const punctuation = " -–—_:/,()[]"
 	words := dateToken.FindAllStringIndex(heading, -1)
 	for n := min(maxRoleWords, len(words)-1); n > 0; n-- {
+		// Try the last n words as the role, and then the first n. These are byte offsets.
 		last, first := words[len(words)-n][0], words[n-1][1]
 		if role, ok := gridRole(heading[last:]); ok && !strings.Contains(heading[last:], "(") {
 			return strings.Trim(heading[:last], punctuation), role, true
@@ -106,18 +107,8 @@ func (h *header) gridHeadings() (all []gridHeading) {
 // grid's headings. The row above the headings may name the days. It may also name the rooms, if the
 // headings only repeat "Title" and "Speakers".
 func (h *header) gridBlocks() (blocks []block) {
-	// timing returns a block's first columns: its own titles, and the times that all blocks share.
-	timing := func(title int) layout {
-		columns := layout{titleColumn: title}
-		for _, c := range timingColumns {
-			if h.columns.has(c) {
-				columns[c] = h.columns[c]
-			}
-		}
-		return columns
-	}
-	var date string
-	var details [columnCount][]gridHeading
+	var date string                        // the latest day in the row above, which also applies to the columns on its right
+	var details [columnCount][]gridHeading // the columns other than titles, by role
 	for _, g := range h.gridHeadings() {
 		i, above := g.position, cell(h.above, g.position)
 		if day, ok := dayInLabel(above); ok {
@@ -128,11 +119,11 @@ func (h *header) gridBlocks() (blocks []block) {
 		switch {
 		case g.text == "" && i < h.timePosition() && !isAssigned: // the rows' numbers
 		case isDay && g.role == roomTitlesColumn:
-			blocks = append(blocks, block{columns: timing(i), date: day})
+			blocks = append(blocks, block{columns: h.gridLayout(i), date: day})
 		case g.role == roomTitlesColumn:
-			blocks = append(blocks, block{columns: timing(i), room: g.text, date: date})
+			blocks = append(blocks, block{columns: h.gridLayout(i), room: g.text, date: date})
 		case g.role == titleColumn: // the heading is "Title", so the room's name is above it
-			blocks = append(blocks, block{columns: timing(i), room: cmp.Or(above, g.text), date: date})
+			blocks = append(blocks, block{columns: h.gridLayout(i), room: cmp.Or(above, g.text), date: date})
 		case g.role != ignoredColumn:
 			details[g.role] = append(details[g.role], g)
 		}
@@ -141,6 +132,17 @@ func (h *header) gridBlocks() (blocks []block) {
 		attachDetails(blocks, ofRole)
 	}
 	return blocks
+}
+
+// gridLayout returns a block's first columns: its own titles, and the times that all blocks share.
+func (h *header) gridLayout(title int) layout {
+	columns := layout{titleColumn: title}
+	for _, c := range timingColumns {
+		if h.columns.has(c) {
+			columns[c] = h.columns[c]
+		}
+	}
+	return columns
 }
 
 // attachDetails gives columns of one role, such as the speakers, to their rooms. A column belongs to
@@ -157,10 +159,7 @@ func attachDetails(blocks []block, details []gridHeading) {
 			blocks[owner].details = append(blocks[owner].details, g.position)
 		}
 		if owner < 0 {
-			owner = len(blocks) - 1
-			for owner >= 0 && blocks[owner].columns[titleColumn] > g.position {
-				owner--
-			}
+			owner = blockLeftOf(blocks, g.position)
 		}
 		if owner < 0 {
 			continue
@@ -170,6 +169,17 @@ func attachDetails(blocks []block, details []gridHeading) {
 			blocks[owner].speakers = append(blocks[owner].speakers, g.position)
 		}
 	}
+}
+
+// blockLeftOf returns the index of the nearest block whose titles are not to the right of a position,
+// or -1.
+func blockLeftOf(blocks []block, position int) int {
+	for i, b := range slices.Backward(blocks) {
+		if b.columns[titleColumn] <= position {
+			return i
+		}
+	}
+	return -1
 }
 
 // namedBlock returns the index of the block whose room a heading names, or -1. It prefers the longest

@@ -98,24 +98,20 @@ func newHeader(sample []record, i int, separator rune) header {
 func guessHeader(sample []record, separator rune) (h header, ok bool) {
 	// first is the index of the first row that has a time and another cell, or -1.
 	first := slices.IndexFunc(sample, func(r record) bool { return countFilled(r.cells) > 1 && timeIndex(r.cells) >= 0 })
+	hasTimeRow := first >= 0
 	bestScore := 0
 	for i := range sample[:min(len(sample), maxTitleRows)] {
-		candidate := newHeader(sample, i, separator)
-		score := countFilled(candidate.cells)
-		switch {
-		case first >= 0 && i >= first, len(candidate.cells) < 2:
-			continue
-		case candidate.columns.has(startColumn) && score > 1:
-			score += maxHeadings // outweighs the number of cells
-		case first < 0, score < 2:
-			continue
+		if hasTimeRow && i >= first {
+			break
 		}
+		candidate := newHeader(sample, i, separator)
+		score := candidate.headerScore(hasTimeRow)
 		if score > bestScore {
 			h, bestScore = candidate, score
 		}
 	}
 	// No row qualifies, so the table gets empty headings, as many as its widest row has cells.
-	if bestScore == 0 && first >= 0 {
+	if bestScore == 0 && hasTimeRow {
 		h = header{separator: separator, columns: layout{}, below: sample[first:]}
 		for _, r := range h.below {
 			h.cells = append(h.cells, make([]string, max(0, len(r.cells)-len(h.cells)))...)
@@ -123,6 +119,21 @@ func guessHeader(sample []record, separator rune) (h header, ok bool) {
 	}
 	h.findTimes()
 	return h, len(h.below) > 0 && (h.columns.has(startColumn) || h.columns.has(dateColumn))
+}
+
+// headerScore rates a row as a header, or returns 0 if it cannot be one. aboveTime says that a later
+// row holds a time.
+func (h *header) headerScore(aboveTime bool) int {
+	filled := countFilled(h.cells)
+	switch {
+	case filled < 2:
+		return 0
+	case h.columns.has(startColumn):
+		return filled + maxHeadings // outweighs the number of cells
+	case aboveTime:
+		return filled
+	}
+	return 0
 }
 
 func countFilled(cells []string) (count int) {
@@ -203,6 +214,7 @@ func (h *header) textColumns() (positions []int) {
 	return positions
 }
 
+// timePosition returns the position of the start, or else of the date, or -1.
 func (h *header) timePosition() int {
 	if position, ok := h.columns[startColumn]; ok {
 		return position
@@ -238,17 +250,7 @@ func (h *header) hasFewValues(position int) bool {
 // no unknown headings, which could be rooms.
 func (h *header) guessTitleColumn() (number int, sure bool) {
 	positions := h.textColumns()
-	var unknown []int
-	counts := map[column]int{}
-	for _, i := range positions {
-		if c, ok := h.roleAt(i); ok {
-			counts[c]++
-		} else if h.columns.has(roomColumn) && h.columns[roomColumn] == i && h.hasFewValues(i) { // "Stage" above the stages' names
-			counts[roomColumn]++
-		} else if isFilled(h.cells[i]) {
-			unknown = append(unknown, i)
-		}
-	}
+	counts, unknown := h.countRoles(positions)
 	// A grid repeats headings: "Speakers" beside each room's name, or "Title" below each. A list has
 	// a row for each talk, and so has one column for the speakers or the room.
 	repeatsSpeakers := counts[speakersColumn] > 1 && len(unknown) > 1 && counts[titleColumn] == 0
@@ -260,15 +262,39 @@ func (h *header) guessTitleColumn() (number int, sure bool) {
 		return everyColumn, false
 	case hasTitle:
 		return title + 1, isList || len(unknown) == 0
-	case !isList && len(unknown) > 0, len(positions) == 0:
+	case !isList && len(unknown) > 0: // the unknown headings may be rooms
+		return everyColumn, false
+	case len(positions) == 0:
 		return everyColumn, false
 	case len(unknown) == 0 && counts[speakersColumn] > 0: // the speakers' names serve as titles
 		return h.columns[speakersColumn] + 1, false
-	case len(unknown) == 0:
-		unknown = positions
+	}
+	candidates := unknown
+	if len(candidates) == 0 {
+		candidates = positions
 	}
 	// The candidate with the most text is the likeliest to hold titles.
-	return 1 + slices.MaxFunc(unknown, func(a, b int) int { return h.textLength(a) - h.textLength(b) }), false
+	longest := slices.MaxFunc(candidates, func(a, b int) int { return h.textLength(a) - h.textLength(b) })
+	return longest + 1, false
+}
+
+// countRoles counts the columns at the given positions by their role. unknown lists the positions
+// whose headings are not recognized.
+func (h *header) countRoles(positions []int) (counts map[column]int, unknown []int) {
+	counts = map[column]int{}
+	for _, i := range positions {
+		role, hasRole := h.roleAt(i)
+		hasRoomHeading := h.columns.has(roomColumn) && h.columns[roomColumn] == i
+		switch {
+		case hasRole:
+			counts[role]++
+		case hasRoomHeading && h.hasFewValues(i): // "Stage" above the stages' names
+			counts[roomColumn]++
+		case isFilled(h.cells[i]):
+			unknown = append(unknown, i)
+		}
+	}
+	return counts, unknown
 }
 
 // repeatsTitle reports whether the title's heading appears once for each room in the row above.

@@ -116,59 +116,19 @@ type calendarReader struct {
 // calendar, which bounds the memory and ignores faults in properties that a program does not need.
 func (im *importer) readCalendar(data []byte) error {
 	im.note(noteNoOptOut)
-	// open holds the components that have begun but not ended, the outermost first.
-	var open, events []component
-	var zone string
+	parser := calendarParser{importer: im}
 	// Unfold before decoding, because a fold can split a character.
 	for line := range strings.Lines(charset.Decode([]byte(unfolder.Replace(string(data))))) {
-		i := strings.IndexAny(line, ":;")
-		if i < 0 {
-			continue
-		}
-		switch name, rest := strings.ToUpper(line[:i]), strings.TrimSpace(line[i:]); {
-		case len(events) > maxFileTalks:
-			return errTooMany
-		case name == "BEGIN":
-			open = append(open, component{})
-			if len(open) > maxDepth {
-				return errFormat
-			}
-		case len(open) == 0: // text after the calendar
-		case name == "END":
-			c := open[len(open)-1]
-			open = open[:len(open)-1]
-			if strings.EqualFold(rest, ":VEVENT") {
-				events = append(events, c)
-			} else if len(open) == 2 && len(im.observances) < maxObservances {
-				// At this depth, c may be a rule of a time zone: open holds VCALENDAR and VTIMEZONE.
-				if o, ok := parseObservance(open[1].text("TZID"), c); ok {
-					im.observances = append(im.observances, o)
-				}
-			}
-		case name == "X-WR-TIMEZONE":
-			zone = rest[1:] // without the colon
-		case name == "X-WR-CALNAME", name == "NAME" && len(open) == 1: // the latter is from RFC 7986
-			im.nameAfterCalendar(rest)
-		case slices.Contains(usedProperties, name):
-			if isDateList(name) {
-				im.listedDates += 1 + strings.Count(rest, ",")
-			}
-			if im.listedDates > maxListedDates {
-				return errTooManyDates
-			}
-			valid := open[len(open)-1].set(name, rest)
-			// These two are optional, so a fault in them is ignored. An ALTREP parameter can hold a
-			// whole document, which puts the value beyond maxPropertyBytes.
-			if !valid && name != "DESCRIPTION" && name != "CATEGORIES" {
-				return fmt.Errorf("the line %q is not valid iCalendar", cleanText(line))
-			}
+		if err := parser.parseLine(line); err != nil {
+			return err
 		}
 	}
-	if len(open) > 0 {
+	if len(parser.open) > 0 {
 		return errors.New("the calendar is incomplete; download it again")
 	}
+	events := parser.events
 	// Time zones and changes to a series may follow the events.
-	c := calendarReader{importer: im, zoneName: zone, spare: maxFileTalks - im.talkCount - len(events)}
+	c := calendarReader{importer: im, zoneName: parser.zoneName, spare: maxFileTalks - im.talkCount - len(events)}
 	c.findChanges(events)
 	for _, e := range events {
 		im.records++
@@ -178,6 +138,79 @@ func (im *importer) readCalendar(data []byte) error {
 		if err := im.reject(c.addEvent(e)); err != nil {
 			return err
 		}
+	}
+	return nil
+}
+
+// calendarParser collects a file's events from its lines.
+type calendarParser struct {
+	importer *importer
+	open     []component // those that have begun but not ended, the outermost first
+	events   []component
+	zoneName string // X-WR-TIMEZONE
+}
+
+// parseLine handles one unfolded line, which is a name followed by parameters and a value.
+func (p *calendarParser) parseLine(line string) error {
+	i := strings.IndexAny(line, ":;")
+	if i < 0 {
+		return nil
+	}
+	name, rest := strings.ToUpper(line[:i]), strings.TrimSpace(line[i:])
+	switch {
+	case len(p.events) > maxFileTalks:
+		return errTooMany
+	case name == "BEGIN":
+		p.open = append(p.open, component{})
+		if len(p.open) > maxDepth {
+			return errFormat
+		}
+	case len(p.open) == 0: // text after the calendar
+	case name == "END":
+		p.endComponent(strings.EqualFold(rest, ":VEVENT"))
+	case name == "X-WR-TIMEZONE":
+		p.zoneName = rest[1:] // without the colon
+	case name == "X-WR-CALNAME", name == "NAME" && len(p.open) == 1: // the latter is from RFC 7986
+		p.importer.nameAfterCalendar(rest)
+	case slices.Contains(usedProperties, name):
+		return p.addProperty(name, rest, line)
+	}
+	return nil
+}
+
+// endComponent closes the innermost component, and keeps it if it is an event or a time zone's rule.
+func (p *calendarParser) endComponent(isEvent bool) {
+	c := p.open[len(p.open)-1]
+	p.open = p.open[:len(p.open)-1]
+	if isEvent {
+		p.events = append(p.events, c)
+		return
+	}
+	im := p.importer
+	mayBeZoneRule := len(p.open) == 2 // a rule is inside VCALENDAR and VTIMEZONE
+	if !mayBeZoneRule || len(im.observances) >= maxObservances {
+		return
+	}
+	if o, ok := parseObservance(p.open[1].text("TZID"), c); ok {
+		im.observances = append(im.observances, o)
+	}
+}
+
+// addProperty stores a property in the innermost component. The whole line is for the error.
+func (p *calendarParser) addProperty(name, rest, line string) error {
+	im := p.importer
+	if isDateList(name) {
+		im.listedDates += 1 + strings.Count(rest, ",")
+	}
+	if im.listedDates > maxListedDates {
+		return errTooManyDates
+	}
+	valid := p.open[len(p.open)-1].set(name, rest)
+	// A fault in an optional property is ignored. An ALTREP parameter can hold a whole document,
+	// which puts the value beyond maxPropertyBytes.
+	isOptional := name == "DESCRIPTION" || name == "CATEGORIES"
+	if !valid && !isOptional {
+		return fmt.Errorf("the line %q is not valid iCalendar", cleanText(line))
 	}
 	return nil
 }
@@ -200,7 +233,7 @@ func (c *calendarReader) addEvent(e component) (err error) {
 	isWanted := c.choice().includes()
 	hasOnlyDate := len(e.text("DTSTART")) == len(calendarDateLayout)
 	switch {
-	case isWanted:
+	case isWanted: // the user's choice overrules the two cases below
 	case strings.EqualFold(e.text("STATUS"), "CANCELLED"):
 		c.leaveOut(reasonCancelled)
 		return nil
@@ -214,17 +247,7 @@ func (c *calendarReader) addEvent(e component) (err error) {
 	if hasOnlyDate {
 		return c.addWholeDays(e, t)
 	}
-	t.Start, err = c.time("DTSTART", e["DTSTART"])
-	t.End = t.Start
-	switch {
-	case err != nil:
-	case e.text("DTEND") != "":
-		t.End, err = c.time("DTEND", e["DTEND"])
-	case e.text("DURATION") != "":
-		var length time.Duration
-		length, err = parseDuration(e.text("DURATION"), calendarDuration, 7*day, day, time.Hour, time.Minute, time.Second)
-		t.End = t.Start.Add(length)
-	}
+	t.Start, t.End, err = c.eventTimes(e)
 	switch {
 	case err != nil && t.Title == "":
 		c.leaveOut(noteUntitled)
@@ -242,6 +265,23 @@ func (c *calendarReader) addEvent(e component) (err error) {
 		return c.addSeries(e, t)
 	}
 	return c.add(e.text("LOCATION"), t, isBreakKind(e.text("CATEGORIES")))
+}
+
+// eventTimes returns an event's start and end. Without DTEND or DURATION, it ends when it starts.
+func (c *calendarReader) eventTimes(e component) (start, end time.Time, err error) {
+	start, err = c.time("DTSTART", e["DTSTART"])
+	if err != nil {
+		return start, start, err
+	}
+	switch {
+	case e.text("DTEND") != "":
+		end, err = c.time("DTEND", e["DTEND"])
+		return start, end, err
+	case e.text("DURATION") != "":
+		length, err := parseDuration(e.text("DURATION"), calendarDuration, 7*day, day, time.Hour, time.Minute, time.Second)
+		return start, start.Add(length), err
+	}
+	return start, start, nil
 }
 
 // addWholeDays adds an event that has dates without times. Without an end, it lasts for one day.

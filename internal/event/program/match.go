@@ -126,16 +126,21 @@ func (m *matcher) certainEntries(r refusal) []*fileEntry {
 		// A file with IDs of its own identifies a talk under a new title.
 		return m.filter(func(e *fileEntry) bool { return e.ID == r.Talk && r.name.speakersFit(e.name) && m.isNew(e) })
 	}
-	// Otherwise the name must be unambiguous: the file has one talk with it, and the event has no
-	// recorded talk with it (a twin), which the entry could be instead.
-	isOneTalk := !slices.ContainsFunc(same, func(e *fileEntry) bool { return e.ID != same[0].ID })
-	hasTwin := slices.ContainsFunc(m.recorded, func(c candidate) bool { return r.isInEvent(c) && r.name.isSame(c.name) })
-	// Each room may have its own "Opening", so a title alone does not show that a talk has moved.
-	mayHaveMoved := isReplaced || !r.isPlaced || r.name.speakers != ""
-	if isOneTalk && !hasTwin && mayHaveMoved {
+	if m.isNameEnough(r, same) {
 		return same
 	}
 	return nil
+}
+
+// isNameEnough reports whether the entries with a refusal's name are surely the refused talk. The name
+// must be unambiguous: the file has one talk with it, and the event has no recorded talk with it (a
+// twin), which the entry could be instead.
+func (m *matcher) isNameEnough(r refusal, same []*fileEntry) bool {
+	isOneTalk := !slices.ContainsFunc(same, func(e *fileEntry) bool { return e.ID != same[0].ID })
+	hasTwin := slices.ContainsFunc(m.recorded, func(c candidate) bool { return r.isInEvent(c) && r.name.isSame(c.name) })
+	// Each room may have its own "Opening", so a title alone does not show that a talk has moved.
+	mayHaveMoved := m.isReplaced(r) || !r.isPlaced || r.name.speakers != ""
+	return isOneTalk && !hasTwin && mayHaveMoved
 }
 
 // options returns the entries that a refusal may be about, and whether a person must choose. isFound

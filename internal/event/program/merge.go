@@ -164,22 +164,11 @@ func (m roomMerge) unusedID(id string) string {
 
 // pair returns the stored version of the file's talks, by their IDs, and the stored talks that are left.
 func (m roomMerge) pair() (pairs map[string]talks.Talk, unpaired []talks.Talk) {
-	// The rules go from the strongest evidence to the weakest. Each is tried for all talks before the
-	// next, so that a weak match cannot take a stored talk away from a better one.
-	rules := []func(old, t candidate) bool{
-		m.hasRefusalOf,
-		func(old, t candidate) bool {
-			return old.name.equal(t.name) && old.Start.Equal(t.Start) && m.mayPair(old, t)
-		},
-		func(old, t candidate) bool { return old.ID == t.ID && old.name.isSame(t.name) && m.mayPair(old, t) },
-		func(old, t candidate) bool { return old.name.isSame(t.name) && m.mayPair(old, t) },
-		func(old, t candidate) bool { return old.ID == t.ID && m.mayPair(old, t) },
-		func(old, t candidate) bool { return old.name.title == t.name.title && m.mayPair(old, t) },
-		isRenamedBreak,
-	}
 	stored, imported := m.candidates(m.stored.Talks), m.candidates(m.file.Talks)
 	pairs = map[string]talks.Talk{}
-	for _, fits := range rules {
+	// Each rule is tried for all talks before the next, so that a weak match cannot take a stored talk
+	// away from a better one.
+	for _, fits := range m.pairingRules() {
 		for _, t := range imported {
 			if _, isPaired := pairs[t.ID]; isPaired {
 				continue
@@ -194,6 +183,19 @@ func (m roomMerge) pair() (pairs map[string]talks.Talk, unpaired []talks.Talk) {
 		unpaired = append(unpaired, old.Talk)
 	}
 	return pairs, unpaired
+}
+
+// pairingRules returns the tests for whether t is the new version of old, from the strongest evidence
+// to the weakest.
+func (m roomMerge) pairingRules() []func(old, t candidate) bool {
+	equalNameAndStart := func(old, t candidate) bool {
+		return old.name.equal(t.name) && old.Start.Equal(t.Start) && m.mayPair(old, t)
+	}
+	sameIDAndName := func(old, t candidate) bool { return old.ID == t.ID && old.name.isSame(t.name) && m.mayPair(old, t) }
+	sameName := func(old, t candidate) bool { return old.name.isSame(t.name) && m.mayPair(old, t) }
+	sameID := func(old, t candidate) bool { return old.ID == t.ID && m.mayPair(old, t) }
+	sameTitle := func(old, t candidate) bool { return old.name.title == t.name.title && m.mayPair(old, t) }
+	return []func(old, t candidate) bool{m.hasRefusalOf, equalNameAndStart, sameIDAndName, sameName, sameID, sameTitle, isRenamedBreak}
 }
 
 func (m roomMerge) candidates(all []talks.Talk) (result []candidate) {

@@ -81,7 +81,8 @@ func (r room) slots() []slot {
 	}
 	for _, t := range r.talks[r.last+1:] {
 		isBreak, gap := IsBreak(t), t.Start.Sub(previous.End)
-		if gap >= minGap && gap <= maxGap && !isBreak && !previous.isBreak {
+		gapIsBreak := gap >= minGap && gap <= maxGap && !isBreak && !previous.isBreak
+		if gapIsBreak {
 			previous = previous.followedBy(talks.Talk{Start: previous.End, End: t.Start}, true)
 			all = append(all, previous)
 		}
@@ -97,19 +98,20 @@ func (r room) inTalk() bool { return r.current != nil && !IsBreak(*r.current) }
 // prompt returns nil if there is nothing to ask for.
 func (r room) prompt(now time.Time) *Prompt {
 	slots := r.slots()
-	due := r.dueSlot(slots, now)
+	due := r.dueSlot(slots, now) // -1 if nothing is due
 	if due >= 0 && !slots[due].isBreak {
 		return r.talkPrompt(slots, due, now)
 	}
 	next := nextTalkSlot(slots, due+1)
-	isNextPlanned := next >= 0 && !now.Before(slots[next].Start)
+	isNextPlanned := next >= 0 && !now.Before(slots[next].Start) // its planned start has passed
 	// The day may be less late than it seems, and a talk that must not be recorded would then end up in
 	// the previous talk's replay. Its prompt therefore appears at its planned start.
 	if isNextPlanned && slots[next].isRefused() {
 		return r.talkPrompt(slots, next, now)
 	}
 	// Nothing is due yet, but a break that comes next is offered from its planned start.
-	if due < 0 && len(slots) > 0 && slots[0].isBreak && !now.Before(slots[0].Start) {
+	isBreakPlanned := len(slots) > 0 && slots[0].isBreak && !now.Before(slots[0].Start)
+	if due < 0 && isBreakPlanned {
 		due = 0
 	}
 	if due >= 0 && !r.isPaused {

@@ -99,14 +99,21 @@ func (im *importer) addFinalQuestions() {
 		im.askAboutOverlaps(room.Talks)
 	}
 	for _, room := range im.Rooms {
-		// The question about a room points to a row, so find the first one that is listed under this room.
-		own := slices.IndexFunc(room.Talks, func(t talks.Talk) bool { return im.rowOf[t.ID].Room == room.Name })
-		if own < 0 || plainWord(room.Name) == "" {
-			continue
-		}
-		if im.isGuessedRoom[room.Name] || speakers[plainWord(room.Name)] || isOddRoomName(room.Name) || holdsFiles(room.Talks) {
-			im.ask(askRoom, im.rowOf[room.Talks[own].ID])
-		}
+		im.askAboutRoom(room, speakers)
+	}
+}
+
+// askAboutRoom asks about a room that may really be another kind of column. speakers holds the names
+// of all speakers, as plainWord returns them.
+func (im *importer) askAboutRoom(room importedRoom, speakers map[string]bool) {
+	// The question points to a row, so find the first one that is listed under this room.
+	own := slices.IndexFunc(room.Talks, func(t talks.Talk) bool { return im.rowOf[t.ID].Room == room.Name })
+	if own < 0 || plainWord(room.Name) == "" {
+		return
+	}
+	hasOddName := im.isGuessedRoom[room.Name] || speakers[plainWord(room.Name)] || isOddRoomName(room.Name)
+	if hasOddName || holdsFiles(room.Talks) {
+		im.ask(askRoom, im.rowOf[room.Talks[own].ID])
 	}
 }
 

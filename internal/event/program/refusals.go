@@ -26,6 +26,10 @@ type refusal struct {
 	isNew    bool // it is not stored yet
 }
 
+func newRefusal(r talks.Refusal) refusal {
+	return refusal{Refusal: r, name: nameOf(r.Title, r.Speakers)}
+}
+
 // isRefused reports whether a stored talk is unrecorded for its speaker's sake.
 func isRefused(t talks.Talk) bool { return t.DoNotRecord && !IsBreak(t) }
 
@@ -39,25 +43,33 @@ func refusalsOf(e talks.Event) []refusal {
 	var all []refusal
 	for _, room := range e.Rooms {
 		for _, t := range room.Talks {
-			if isRefused(t) {
-				r := talks.NewRefusal(room.UUID, t)
-				all = append(all, refusal{Refusal: r, name: nameOf(r.Title, r.Speakers), isPlaced: true, isNew: !unplaced[r.Key]})
-				delete(unplaced, r.Key)
+			if !isRefused(t) {
+				continue
 			}
+			r := newRefusal(talks.NewRefusal(room.UUID, t))
+			r.isPlaced, r.isNew = true, !unplaced[r.Key]
+			all = append(all, r)
+			delete(unplaced, r.Key)
 		}
 	}
 	for _, r := range e.Refusals {
 		if unplaced[r.Key] {
-			all = append(all, refusal{Refusal: r, name: nameOf(r.Title, r.Speakers)})
+			all = append(all, newRefusal(r))
 		}
 	}
-	for _, mark := range e.LeftMarks {
+	return appendLeftMarks(all, e.LeftMarks)
+}
+
+// appendLeftMarks adds the refusals among the marks that are not listed yet; see talks.LeftMark.
+func appendLeftMarks(all []refusal, marks []talks.LeftMark) []refusal {
+	for _, mark := range marks {
 		if !isRefused(mark.Talk) {
 			continue
 		}
-		r := talks.NewRefusal(mark.Room, mark.Talk)
+		r := newRefusal(talks.NewRefusal(mark.Room, mark.Talk))
+		r.isNew = true
 		if !slices.ContainsFunc(all, func(known refusal) bool { return known.Key == r.Key }) {
-			all = append(all, refusal{Refusal: r, name: nameOf(r.Title, r.Speakers), isNew: true})
+			all = append(all, r)
 		}
 	}
 	return all
@@ -167,7 +179,7 @@ func withoutObsolete(e talks.Event, ended []talks.Refusal) talks.Event {
 	// A displaced refusal is obsolete if a placed or an ended one is about the same talk.
 	successors := slices.DeleteFunc(slices.Clone(all), func(r refusal) bool { return !r.isPlaced })
 	for _, r := range ended {
-		successors = append(successors, refusal{Refusal: r, name: nameOf(r.Title, r.Speakers)})
+		successors = append(successors, newRefusal(r))
 	}
 	e.Refusals = nil
 	for _, r := range all {

@@ -178,18 +178,27 @@ func (r *rowReader) roleOf(position int) (role column, room string) {
 		}
 	}
 	for _, b := range r.usedBlocks {
-		if slices.Contains(b.speakers, position) {
-			return speakersColumn, b.room
+		role, ok := b.roleOf(position)
+		if !ok {
+			continue
 		}
-		for c, i := range b.columns {
-			switch {
-			case i != position:
-			case c == titleColumn && r.isGrid:
-				return roomTitlesColumn, b.room
-			default:
-				return c, b.room
-			}
+		if role == titleColumn && r.isGrid {
+			return roomTitlesColumn, b.room
 		}
+		return role, b.room
 	}
 	return ignoredColumn, ""
+}
+
+// roleOf returns what a block uses a position for, or false if it does not use it.
+func (b block) roleOf(position int) (column, bool) {
+	if slices.Contains(b.speakers, position) {
+		return speakersColumn, true
+	}
+	for c, i := range b.columns {
+		if i == position {
+			return c, true
+		}
+	}
+	return 0, false
 }

@@ -20,38 +20,52 @@ func meansAllRooms(name string) bool {
 // copyEntriesToRooms copies the entries that belong to no single room into the rooms. Those are the entries for
 // all rooms, the breaks without a room, and the breaks in a place without talks, such as a foyer.
 func (im *importer) copyEntriesToRooms() error {
-	isTalk := func(t talks.Talk) bool { return !im.isBreak[t.ID] }
-	var shared []talks.Talk
-	var rooms []importedRoom
-	for _, room := range im.Rooms {
-		switch {
-		case meansAllRooms(room.Name), !slices.ContainsFunc(room.Talks, isTalk):
-			shared = append(shared, room.Talks...)
-			continue
-		// The unnamed room keeps its talks, and its breaks are offered to all rooms.
-		case room.Name == "":
-			shared = append(shared, slices.DeleteFunc(slices.Clone(room.Talks), isTalk)...)
-		}
-		rooms = append(rooms, room)
-	}
+	rooms, shared := im.separateSharedEntries()
 	if len(rooms) == 0 && len(shared) > 0 {
 		im.Rooms = []importedRoom{{Talks: shared}}
 		return nil
 	}
 	im.Rooms = rooms
 	for _, entry := range shared {
-		if isTalk(entry) {
-			im.note(noteAllRooms)
+		if err := im.copyEntry(entry); err != nil {
+			return err
 		}
-		for _, room := range roomsInUse(rooms, entry) {
-			if !isTalk(entry) && slices.ContainsFunc(room.Talks, func(t talks.Talk) bool { return im.occupies(t, entry) }) {
-				continue
-			}
-			if err := im.checkLimits(entry); err != nil {
-				return err
-			}
-			room.Talks = append(room.Talks, entry)
+	}
+	return nil
+}
+
+// separateSharedEntries returns the real rooms, and the entries that belong to no single one.
+func (im *importer) separateSharedEntries() (rooms []importedRoom, shared []talks.Talk) {
+	isTalk := func(t talks.Talk) bool { return !im.isBreak[t.ID] }
+	for _, room := range im.Rooms {
+		if meansAllRooms(room.Name) || !slices.ContainsFunc(room.Talks, isTalk) {
+			shared = append(shared, room.Talks...)
+			continue
 		}
+		// The unnamed room keeps its talks, and its breaks are offered to all rooms.
+		if room.Name == "" {
+			shared = append(shared, slices.DeleteFunc(slices.Clone(room.Talks), isTalk)...)
+		}
+		rooms = append(rooms, room)
+	}
+	return rooms, shared
+}
+
+// copyEntry adds a shared entry to each room that is in use then. A break skips the occupied rooms.
+func (im *importer) copyEntry(entry talks.Talk) error {
+	isPause := im.isBreak[entry.ID]
+	if !isPause {
+		im.note(noteAllRooms)
+	}
+	occupiesEntry := func(t talks.Talk) bool { return im.occupies(t, entry) }
+	for _, room := range roomsInUse(im.Rooms, entry) {
+		if isPause && slices.ContainsFunc(room.Talks, occupiesEntry) {
+			continue
+		}
+		if err := im.checkLimits(entry); err != nil {
+			return err
+		}
+		room.Talks = append(room.Talks, entry)
 	}
 	return nil
 }

@@ -141,21 +141,23 @@ func (r *rowReader) read(rec record) {
 	afterDay := r.afterDay
 	day, isDay := dayInRecord(rec.cells)
 	r.afterDay = isDay
+	choice := r.choices[rowID(rec.number, 0)]
+	isAboveHeader := rec.line < r.line
 	switch {
-	case r.choices[rowID(rec.number, 0)].includes():
+	case choice.includes():
 		r.addChosenRow(rec, isDay)
 	case rec.line == r.line, slices.Equal(rec.cells, r.cells): // the header, or a repetition of it
 		r.readHeadings(rec)
 	// A date above the header, as in "Last updated 2030-04-01", starts no day unless the user says so.
-	case isDay && rec.line < r.line && isAboutFile(rec.cells) && r.choices[rowID(rec.number, 0)].kind != headingRow:
+	case isDay && isAboveHeader && isAboutFile(rec.cells) && choice.kind != headingRow:
 		r.addOther(rec, leftOutRow, reasonAboveTable)
 	case isDay:
 		r.addOther(rec, headingRow, reasonDay).cells[dateColumn] = day
-	case rec.line < r.line: // above the header
+	case isAboveHeader:
 		r.addOther(rec, leftOutRow, reasonAboveTable)
 	case r.isGrid && r.hasHeadings(rec.cells, afterDay):
 		r.readHeadings(rec)
-	case len(rec.cells) > len(r.cells) && slices.ContainsFunc(rec.cells[len(r.cells):], isFilled):
+	case r.hasExtraCells(rec):
 		current := r.firstBlock().read(rec)
 		current.err = fmt.Errorf("line %d has more cells than there are headings; put quotation marks around text that contains %q",
 			rec.line, r.separator)
@@ -167,6 +169,11 @@ func (r *rowReader) read(rec record) {
 		r.collectExamples(rec)
 		r.addListRow(rec)
 	}
+}
+
+// hasExtraCells reports whether a record has text to the right of the last heading.
+func (r *rowReader) hasExtraCells(rec record) bool {
+	return len(rec.cells) > len(r.cells) && slices.ContainsFunc(rec.cells[len(r.cells):], isFilled)
 }
 
 func (r *rowReader) collectExamples(rec record) {

@@ -49,13 +49,10 @@ func (im *importer) readSchedule(data []byte) error {
 			return fmt.Errorf("an XML element is larger than %d KiB", maxTagBytes>>10)
 		}
 	}
-	decoder := xml.NewDecoder(strings.NewReader(decodeXML(data)))
-	decoder.Entity = xml.HTMLEntity
-	// decodeXML has already converted the text, so the declared encoding is ignored.
-	decoder.CharsetReader = func(_ string, r io.Reader) (io.Reader, error) { return r, nil }
+	decoder := newScheduleDecoder(data)
 	r := scheduleReader{importer: im}
-	var path string
-	var text []byte
+	var path string // of the open element, such as "/schedule/day"
+	var text []byte // the text since the latest opening tag, unless that tag is only markup
 	for {
 		token, err := decoder.Token()
 		switch token := token.(type) {
@@ -84,6 +81,14 @@ func (im *importer) readSchedule(data []byte) error {
 			return errors.New(cleanText(err.Error()))
 		}
 	}
+}
+
+func newScheduleDecoder(data []byte) *xml.Decoder {
+	decoder := xml.NewDecoder(strings.NewReader(decodeXML(data)))
+	decoder.Entity = xml.HTMLEntity
+	// decodeXML has already converted the text, so the declared encoding is ignored.
+	decoder.CharsetReader = func(_ string, r io.Reader) (io.Reader, error) { return r, nil }
+	return decoder
 }
 
 // isInsideText reports whether an element is markup within one of an event's texts.

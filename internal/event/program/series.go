@@ -66,15 +66,7 @@ func (c component) dates(name string) (all []property) {
 // addSeries adds the remaining occurrences of a repeating event, or only the first of them if the series
 // is long or irregular.
 func (c *calendarReader) addSeries(e component, first talks.Talk) error {
-	starts, complete := c.expandRule(e, first.Start)
-	for _, p := range e.dates("RDATE") {
-		if len(p.value) == len(calendarDateLayout) {
-			p = e.startOn(p.value)
-		}
-		starts = append(starts, p)
-	}
-	// c.spare is the number of talks that the file's series may still add together.
-	complete = complete && len(starts) <= min(maxOccurrences, c.spare)
+	starts, complete := c.seriesStarts(e, first.Start)
 	if complete {
 		c.spare -= len(starts)
 	} else {
@@ -115,6 +107,20 @@ func (c *calendarReader) addSeries(e component, first talks.Talk) error {
 		c.leaveOut(reasonCancelled)
 	}
 	return nil
+}
+
+// seriesStarts returns the starts from an event's RRULE and RDATE. complete is true if those are all
+// of them, and they are few enough to be added.
+func (c *calendarReader) seriesStarts(e component, first time.Time) (starts []property, complete bool) {
+	starts, complete = c.expandRule(e, first)
+	for _, p := range e.dates("RDATE") {
+		if len(p.value) == len(calendarDateLayout) {
+			p = e.startOn(p.value)
+		}
+		starts = append(starts, p)
+	}
+	// c.spare is the number of talks that the file's series may still add together.
+	return starts, complete && len(starts) <= min(maxOccurrences, c.spare)
 }
 
 // startOn returns an event's valid DTSTART with another date.
@@ -170,11 +176,12 @@ type rule struct {
 // rule is valid, is daily or weekly, and has only the parts below.
 func parseRule(text string, first time.Weekday) (r rule, ok bool) {
 	r = rule{interval: 1, weekStart: int(time.Monday)}
+	hasKnownFrequency := false
 	for part := range strings.SplitSeq(strings.ToUpper(strings.Trim(text, ";")), ";") {
 		switch name, value, _ := strings.Cut(part, "="); name {
 		case "FREQ":
 			r.weekly = value == "WEEKLY"
-			ok = r.weekly || value == "DAILY"
+			hasKnownFrequency = r.weekly || value == "DAILY"
 		case "INTERVAL":
 			r.interval, _ = strconv.Atoi(value) // checked below
 		case "COUNT":
@@ -187,12 +194,10 @@ func parseRule(text string, first time.Weekday) (r rule, ok bool) {
 		case "WKST":
 			r.weekStart = slices.Index(calendarWeekdays, value)
 		case "BYDAY":
-			for weekday := range strings.SplitSeq(value, ",") {
-				i := slices.Index(calendarWeekdays, weekday)
-				if i < 0 {
-					return r, false
-				}
-				r.weekdays |= 1 << i
+			weekdays, valid := parseWeekdays(value)
+			r.weekdays |= weekdays
+			if !valid {
+				return r, false
 			}
 		default:
 			return r, false
@@ -201,7 +206,19 @@ func parseRule(text string, first time.Weekday) (r rule, ok bool) {
 	if r.weekly && r.weekdays == 0 {
 		r.weekdays = 1 << first
 	}
-	return r, ok && r.interval > 0 && r.weekStart >= 0
+	return r, hasKnownFrequency && r.interval > 0 && r.weekStart >= 0
+}
+
+// parseWeekdays parses a list such as "MO,WE" into a bit for each time.Weekday.
+func parseWeekdays(list string) (weekdays uint8, ok bool) {
+	for name := range strings.SplitSeq(list, ",") {
+		i := slices.Index(calendarWeekdays, name)
+		if i < 0 {
+			return weekdays, false
+		}
+		weekdays |= 1 << i
+	}
+	return weekdays, true
 }
 
 // includes reports whether the series occurs a number of days after its first day.

@@ -33,8 +33,21 @@ func plainText(s, separator string) string {
 	if !strings.ContainsAny(s, "<&\n") {
 		return cleanText(s)
 	}
+	s = stripMarkup(s)
+	lines := strings.Split(unescape(s), "\n")
+	for i, line := range lines {
+		lines[i] = oneLine(line)
+		if i+1 < len(lines) { // a line may already end with the separator, such as a comma
+			lines[i] = strings.TrimSuffix(lines[i], strings.TrimSpace(separator))
+		}
+	}
+	return cleanText(joinFilled(lines, separator))
+}
+
+// stripMarkup removes the tags that are markup. A block's tag becomes a line break.
+func stripMarkup(s string) string {
 	lower := strings.ToLower(s)
-	s = anyTag.ReplaceAllStringFunc(s, func(tag string) string {
+	return anyTag.ReplaceAllStringFunc(s, func(tag string) string {
 		m := anyTag.FindStringSubmatch(tag)
 		name := strings.ToLower(m[2])
 		isMarkup := name == "br" || strings.Contains(m[3], "=") || strings.Contains(lower, "</"+name+">")
@@ -46,14 +59,6 @@ func plainText(s, separator string) string {
 		}
 		return tag
 	})
-	lines := strings.Split(unescape(s), "\n")
-	for i, line := range lines {
-		lines[i] = oneLine(line)
-		if i+1 < len(lines) {
-			lines[i] = strings.TrimSuffix(lines[i], strings.TrimSpace(separator))
-		}
-	}
-	return cleanText(joinFilled(lines, separator))
 }
 
 // unescape replaces HTML's character references.

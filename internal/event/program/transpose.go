@@ -18,24 +18,39 @@ func transpose(text string, h header) (turned string, others []record, ok bool) 
 	if !isWhole || findColumns(h.cells).isComplete() || !hasTimesAcross {
 		return "", nil, false
 	}
-	var rows [][]string
-	for len(records) > 0 {
-		end := 1
-		if isTimesRow(records[0]) {
-			for end < len(records) && !isTimesRow(records[end]) && !isDayRecord(records[end]) {
-				end++
-			}
-			rows = append(rows, columnsOf(records[:end])...)
-		} else if isDayRecord(records[0]) {
-			rows = append(rows, records[0].cells)
-		} else {
-			others = append(others, records[0])
-		}
-		records = records[end:]
-	}
+	rows, others := turnRecords(records)
 	var out strings.Builder
 	err := csv.NewWriter(&out).WriteAll(rows)
 	return out.String(), others, err == nil
+}
+
+// turnRecords turns each row of times together with the rooms below it, and keeps the rows that name
+// a day. others holds the remaining records.
+func turnRecords(records []record) (rows [][]string, others []record) {
+	for len(records) > 0 {
+		used := 1
+		switch first := records[0]; {
+		case isTimesRow(first):
+			used += countRoomRows(records[1:])
+			rows = append(rows, columnsOf(records[:used])...)
+		case isDayRecord(first):
+			rows = append(rows, first.cells)
+		default:
+			others = append(others, first)
+		}
+		records = records[used:]
+	}
+	return rows, others
+}
+
+// countRoomRows counts the records before the next row of times or the next day.
+func countRoomRows(records []record) int {
+	for i, r := range records {
+		if isTimesRow(r) || isDayRecord(r) {
+			return i
+		}
+	}
+	return len(records)
 }
 
 // isTimesRow reports whether a record has only times after its first cell.
