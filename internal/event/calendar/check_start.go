@@ -123,21 +123,27 @@ func (c *checker) nextStart(ctx context.Context, id media.LiveID, all map[media.
 	case isReached(limits.MaxUser, own):
 		return startOverLimit.Broken(subject, catalog.ErrLimitUserLives.Text), nil
 	}
-	// The stream will be admitted. The remaining rules matter only if it is to be recorded.
+	return c.nextRecording(id, stream), nil
+}
+
+// nextRecording reports whether a broadcast that will be admitted will also get its replay, if it is
+// to have one.
+func (c *checker) nextRecording(id media.LiveID, stream streamFacts) health.Result {
+	subject := string(id)
 	if !stream.Live.SaveReplay || !c.facts.settings.Replays.Allowed {
-		return health.Kept(subject), nil
+		return health.Kept(subject)
 	}
 	if stream.isQuotaFull {
-		return startUnrecorded.Broken(subject, catalog.ErrQuota.Text), nil
+		return startUnrecorded.Broken(subject, catalog.ErrQuota.Text)
 	}
 	// This node's disk matters only if this node will record. In a cluster, that is known only once
 	// the source has connected here, and rehearses.
 	if c.recorder.IsOnlyNode() || c.opts.Lives.IsLocal(catalog.RehearsalID(id)) {
 		if err := c.recorder.DiskErr(); err != nil {
-			return startUnrecorded.Broken(subject, err.Error()), nil
+			return startUnrecorded.Broken(subject, err.Error())
 		}
 	}
-	return health.Kept(subject), nil
+	return health.Kept(subject)
 }
 
 func isReached(limit, count int) bool { return limit != catalog.Unlimited && count >= limit }

@@ -97,20 +97,30 @@ func (s *Service) endBroadcasts(ctx context.Context) {
 			}
 			// A step is a jump of the wall clock. If the clock was unconfirmed before the jump, the
 			// jump is taken to be its correction.
-			if step := reading.StepSince(last); step != 0 && !wasConfirmed {
-				s.followStep(ctx, id, v, step)
+			var correction time.Duration
+			if !wasConfirmed {
+				correction = reading.StepSince(last)
 			}
-			if v.mustSave {
-				// The save is made for the user who pressed End stream, because only a user's changes
-				// can wait for quorum.
-				s.saveAdjusted(auth.WithUser(ctx, v.EndedBy), id, v)
-			}
-			if s.isOver(ctx, id, v) {
-				s.endBroadcast(ctx, id)
-			}
+			s.applyCalendar(ctx, id, v, correction)
 		}
 		last = reading
 		_, wasConfirmed = s.opts.Clock.read()
+	}
+}
+
+// applyCalendar saves the changes that the clock has caused in a stream's calendar, and ends the
+// broadcast if its period is over. correction is by how much the clock was just corrected, or 0.
+func (s *Service) applyCalendar(ctx context.Context, id media.LiveID, v *view, correction time.Duration) {
+	if correction != 0 {
+		s.followStep(ctx, id, v, correction)
+	}
+	if v.mustSave {
+		// The save is made for the user who pressed End stream, because only a user's changes can
+		// wait for quorum.
+		s.saveAdjusted(auth.WithUser(ctx, v.EndedBy), id, v)
+	}
+	if s.isOver(ctx, id, v) {
+		s.endBroadcast(ctx, id)
 	}
 }
 

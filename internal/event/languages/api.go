@@ -98,13 +98,9 @@ func (a API) listChannels(c *api.Call, q *channelsQuery, _ *api.None) (audioChan
 	if reply.Preview {
 		rules = c.Video.Rehearsal()
 	}
-	query := ""
-	if auth.NeedsToken(&rules) {
-		token, _, err := c.MediaToken(&rules)
-		if err != nil {
-			return reply, err
-		}
-		query = "?" + media.TokenKey + "=" + url.QueryEscape(token)
+	query, err := tokenQuery(c, &rules)
+	if err != nil {
+		return reply, err
 	}
 	reply.Channels = append(reply.Channels, a.channel(language{Code: roomCode}, rules.LiveID(), query))
 	for _, l := range snap.byParent[id] {
@@ -124,6 +120,18 @@ func (a API) listChannels(c *api.Call, q *channelsQuery, _ *api.None) (audioChan
 		}
 	}
 	return reply, nil
+}
+
+// tokenQuery returns the URL query that admits the caller to a video's media, or "" if none is needed.
+func tokenQuery(c *api.Call, v *catalog.Video) (string, error) {
+	if !auth.NeedsToken(v) {
+		return "", nil
+	}
+	token, _, err := c.MediaToken(v)
+	if err != nil {
+		return "", err
+	}
+	return "?" + media.TokenKey + "=" + url.QueryEscape(token), nil
 }
 
 // listenerState returns the state of a stream for this node's listeners, who may be behind a safety

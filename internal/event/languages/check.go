@@ -81,19 +81,34 @@ func (i Interpreters) observeRehearsal(id media.LiveID, languages []language) (r
 // language's own stream. It returns false if this node receives neither stream, and so has nothing to
 // report.
 func (i Interpreters) observeLanguage(ctx context.Context, l language, id media.LiveID, parent *broadcast.Status) (health.Result, bool) {
-	subject := string(l.parent)
 	s, _ := i.Lives.Get(id)
-	// The language has a receiver if it is open on a running node. Without a node's ID, that can only
-	// be this node.
-	hasReceiver := s.State.IsOpen() && (s.Node == "" && i.Lives.IsLocal(id) || s.Node != "" && i.Lives.Cluster.Alive(s.Node))
+	hasReceiver := i.hasReceiver(id, &s)
 	switch {
-	case hasReceiver && i.Lives.IsLocal(id): // this node receives the language, and judges it below
+	case hasReceiver && i.Lives.IsLocal(id): // this node receives the language
+		return i.judgeLanguage(ctx, l, id, &s, parent), true
 	case !i.Lives.IsLocal(l.parent): // neither stream is received here
 		return health.Result{}, false
 	case hasReceiver: // the node that receives the language is expected to report it
-		return health.Expected(subject), true
+		return health.Expected(string(l.parent)), true
 	}
+	// No node receives the language, so this node, which receives its parent, reports on it.
+	return i.judgeLanguage(ctx, l, id, &s, parent), true
+}
 
+// hasReceiver reports whether a language's stream, whose status is s, is open on a running node.
+func (i Interpreters) hasReceiver(id media.LiveID, s *broadcast.Status) bool {
+	if !s.State.IsOpen() {
+		return false
+	}
+	if s.Node == "" { // without a node's ID, that can only be this node
+		return i.Lives.IsLocal(id)
+	}
+	return i.Lives.Cluster.Alive(s.Node)
+}
+
+// judgeLanguage returns whether a language is heard. id and s are the ID and the status of its own stream.
+func (i Interpreters) judgeLanguage(ctx context.Context, l language, id media.LiveID, s, parent *broadcast.Status) health.Result {
+	subject := string(l.parent)
 	// Find out why the interpreter is not heard, and for how long. gap is the time since the last
 	// media.
 	gap, isConnected := i.Lives.Feeding(id)
@@ -102,22 +117,22 @@ func (i Interpreters) observeLanguage(ctx context.Context, l language, id media.
 	case isConnected && gap >= sourceTimeout:
 		unheard = gap
 	case isConnected && s.Vitals.Silence < maxPause:
-		return health.Kept(subject), true
+		return health.Kept(subject)
 	case isConnected:
 		reason, unheard = interpreterSilent, s.Vitals.Silence
 	case s.State.IsOpen(): // the source has disconnected, which the initial values describe
 	case l.Input != nil: // the sound card's job leaves the alarm to this check
 		unheard = time.Since(parent.Started)
 	case l.Code == roomCode: // guests hear the encoder's audio
-		return health.NotDue(subject), true
+		return health.NotDue(subject)
 	default:
-		return i.judgeMissing(ctx, l), true
+		return i.judgeMissing(ctx, l)
 	}
 	// A missing interpreter is no problem while there is no speech to interpret.
 	if !i.Speech.IsMissed(ctx, l.parent, unheard) {
-		return health.NotDue(subject), true
+		return health.NotDue(subject)
 	}
-	return reason.Broken(subject, ""), true
+	return reason.Broken(subject, "")
 }
 
 // judgeMissing returns the result for a language that nobody has interpreted in this broadcast. It remains

@@ -68,26 +68,35 @@ func (a API) save(_ context.Context, r api.SettingRequest, in languagesRequest, 
 		if at := slices.IndexFunc(old.Languages, hasCode); at >= 0 {
 			l = old.Languages[at]
 		}
-		if l.Key == "" || wanted.ResetKey {
-			l.Key = newKey()
-			l.AddedBy = r.User.ID
-		}
-		if err := a.checkInput(field, wanted.Input, l.Input, next.node(), r.Admin); err != nil {
+		if err := a.applyRequest(&l, wanted, r, field, &next); err != nil {
 			return next, err
 		}
-		if wanted.Record != nil {
-			l.Record = *wanted.Record
-		}
-		switch {
-		case l.Record && l.Code == roomCode:
-			return next, api.Invalid(field+"record", "must be false for the room's own sound")
-		case l.Record && !a.CanRecord():
-			return next, state.ErrNotYet
-		}
-		l.Name, l.Input = strings.TrimSpace(wanted.Name), wanted.Input
 		next.Languages = append(next.Languages, l)
 	}
 	return next, nil
+}
+
+// applyRequest validates the wanted changes to a language, and makes them. field is the prefix for
+// errors, and next holds the languages that precede it in the request.
+func (a API) applyRequest(l *language, wanted languageRequest, r api.SettingRequest, field string, next *setting) error {
+	if l.Key == "" || wanted.ResetKey {
+		l.Key = newKey()
+		l.AddedBy = r.User.ID
+	}
+	if err := a.checkInput(field, wanted.Input, l.Input, next.node(), r.Admin); err != nil {
+		return err
+	}
+	if wanted.Record != nil {
+		l.Record = *wanted.Record
+	}
+	switch {
+	case l.Record && l.Code == roomCode:
+		return api.Invalid(field+"record", "must be false for the room's own sound")
+	case l.Record && !a.CanRecord():
+		return state.ErrNotYet
+	}
+	l.Name, l.Input = strings.TrimSpace(wanted.Name), wanted.Input
+	return nil
 }
 
 func newKey() string { return strings.ToLower(rand.Text()) }

@@ -42,31 +42,38 @@ func (s *Service) decodeEmbedded(ctx context.Context, decoders map[*live.Stream]
 			continue
 		}
 		p := post{Stream: stream.ID(), Language: language, embedded: true}
-		add := func(pieces []cea608.Piece) {
-			for _, piece := range pieces {
-				// Empty text clears the screen. Encoders without captions may keep sending it, so it
-				// is dropped until the stream has had some text.
-				f := d.fragmentOf(piece, stream.Window(media.Main))
-				if f.Text != "" || len(p.Fragments) > 0 || s.hasLines(p.Stream) {
-					p.Fragments = append(p.Fragments, f)
-				}
-			}
-		}
-		for _, f := range frames {
-			if d == nil || d.last.Epoch != f.Epoch {
-				d = &decoder{id: newID(), last: &f}
-				decoders[stream] = d
-			}
-			// The decoder is told how much time has passed since the previous frame, because a pause
-			// can complete a piece of text.
-			add(d.Pause(f.PTS - d.last.PTS))
-			d.last, d.dataAt = &f, time.Now()
-			add(d.Decode(f.Pairs, f.PTS))
-		}
-		// The time since the last caption data counts as a pause too.
-		add(d.Pause(time.Since(d.dataAt)))
+		decoders[stream] = s.decodeFrames(&p, stream, d, frames)
 		if len(p.Fragments) > 0 {
 			s.acceptEmbedded(p)
+		}
+	}
+}
+
+// decodeFrames adds the text of the frames to p, and returns the decoder for the stream's next frames.
+// Each epoch gets a new decoder. d may be nil only if there are frames.
+func (s *Service) decodeFrames(p *post, stream *live.Stream, d *decoder, frames []live.CaptionFrame) *decoder {
+	for _, f := range frames {
+		if d == nil || d.last.Epoch != f.Epoch {
+			d = &decoder{id: newID(), last: &f}
+		}
+		// The decoder is told how much time has passed since the previous frame, because a pause
+		// can complete a piece of text.
+		s.addPieces(p, stream, d, d.Pause(f.PTS-d.last.PTS))
+		d.last, d.dataAt = &f, time.Now()
+		s.addPieces(p, stream, d, d.Decode(f.Pairs, f.PTS))
+	}
+	// The time since the last caption data counts as a pause too.
+	s.addPieces(p, stream, d, d.Pause(time.Since(d.dataAt)))
+	return d
+}
+
+// addPieces adds decoded text to p. Empty text clears the screen. Encoders without captions may keep
+// sending it, so it is dropped until the stream has had some text.
+func (s *Service) addPieces(p *post, stream *live.Stream, d *decoder, pieces []cea608.Piece) {
+	for _, piece := range pieces {
+		f := d.fragmentOf(piece, stream.Window(media.Main))
+		if f.Text != "" || len(p.Fragments) > 0 || s.hasLines(p.Stream) {
+			p.Fragments = append(p.Fragments, f)
 		}
 	}
 }

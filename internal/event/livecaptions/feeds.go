@@ -260,14 +260,11 @@ func (fs *Feeds) read(ctx context.Context, id media.LiveID, query url.Values, hi
 		u, changed := fs.snapshot(f)
 		firstUnsent := sort.Search(len(u.Lines), func(i int) bool { return u.Lines[i].Number >= next })
 		unsent := u.Lines[max(len(u.Lines)-history, firstUnsent):]
-		// The message gets only the next batch of visible lines.
-		u.Lines = nil
-		for ; len(unsent) > 0 && len(u.Lines) < maxBatch; unsent = unsent[1:] {
-			next = unsent[0].Number + 1
-			if fs.isVisible(unsent[0]) {
-				u.Lines = append(u.Lines, unsent[0])
-			}
+		batch, consumed := fs.nextBatch(unsent)
+		if consumed > 0 {
+			next = unsent[consumed-1].Number + 1
 		}
+		u.Lines, unsent = batch, unsent[consumed:]
 		// Access is checked after the lines are chosen, so that no line that was published after the
 		// reader lost access can be sent.
 		if err := fs.admit(ctx, id, query); err != nil {
@@ -293,6 +290,18 @@ func (fs *Feeds) read(ctx context.Context, id media.LiveID, query url.Values, hi
 			return nil
 		}
 	}
+}
+
+// nextBatch returns the first visible lines, as many as fit in a message. consumed also counts the
+// hidden lines that it has passed.
+func (fs *Feeds) nextBatch(lines []*line) (batch []*line, consumed int) {
+	for consumed < len(lines) && len(batch) < maxBatch {
+		if l := lines[consumed]; fs.isVisible(l) {
+			batch = append(batch, l)
+		}
+		consumed++
+	}
+	return batch, consumed
 }
 
 // ServeHTTP serves FeedPattern. The history parameter is the number of earlier lines to start with.

@@ -124,16 +124,11 @@ func (s *Service) accept(p post) receipt {
 	if !ok {
 		return receipt{Result: offAir}
 	}
-	accepted, cost := onAir, 0
+	accepted := onAir
 	if status.RehearsalOf != "" {
 		accepted = inRehearsal
 	}
-	for _, f := range p.Fragments {
-		cost += len(f.Text) + cueCost
-		if f.decoded != nil {
-			cost += textSize("", f.decoded.Corrections)
-		}
-	}
+	cost := p.cost()
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	st := s.stream(p.Stream)
@@ -148,17 +143,7 @@ func (s *Service) accept(p post) receipt {
 		return receipt{Result: tooFast}
 	}
 	late := p.lateness(s.recentPosts(p.Stream))
-	if !p.embedded {
-		// Remember the post, and drop the oldest one beyond maxRecent.
-		in.recent = append(in.recent[max(0, len(in.recent)+1-maxRecent):], acceptedPost{
-			post: p,
-			at:   time.Now(),
-			late: late,
-		})
-	}
-	if p.Seq != nil {
-		in.lastSeq = *p.Seq
-	}
+	in.remember(p, late)
 	for _, f := range p.Fragments {
 		age := f.Age + late.delay
 		if age > time.Since(status.Since) {
@@ -174,4 +159,31 @@ func (s *Service) accept(p post) receipt {
 		s.add(e, false) // false: the entry need not wait for a safety delay
 	}
 	return receipt{Result: accepted, LastSeq: in.lastSeq}
+}
+
+// remember notes an accepted post's sequence number. Unless its text came from the video, it also keeps
+// the post for isRedundant, and drops the oldest one beyond maxRecent.
+func (in *input) remember(p post, late lateness) {
+	if !p.embedded {
+		in.recent = append(in.recent[max(0, len(in.recent)+1-maxRecent):], acceptedPost{
+			post: p,
+			at:   time.Now(),
+			late: late,
+		})
+	}
+	if p.Seq != nil {
+		in.lastSeq = *p.Seq
+	}
+}
+
+// cost returns the bytes that a post counts against textRate.
+func (p *post) cost() int {
+	cost := 0
+	for _, f := range p.Fragments {
+		cost += len(f.Text) + cueCost
+		if f.decoded != nil {
+			cost += textSize("", f.decoded.Corrections)
+		}
+	}
+	return cost
 }

@@ -127,40 +127,55 @@ func (s *saver) process(ctx context.Context, id journalID) error {
 	ctx, cancel := context.WithTimeout(ctx, saveTimeout)
 	defer cancel()
 	status, err := s.opts.Catalog.RecordingStatus(ctx, id.Session)
-	discarded := status.State == catalog.RecordingDiscarded
 	if err != nil {
 		return err
 	}
+	discarded := status.State == catalog.RecordingDiscarded
 	if !discarded && status.State != catalog.RecordingSaved {
 		return nil
 	}
 	from := sources{journalBytes: s.journals.size(id), duration: status.Recording.Duration}
-	// A rollover splits a broadcast into two sessions at a segment that has already passed. The cues
-	// from that segment on are in this journal, so they are copied to the next session's.
 	if status.EndSegment != catalog.NoEndSegment && s.carried[id] != from.journalBytes {
-		pastCut := func(c cue) bool { return c.Segment >= status.EndSegment }
-		if err := s.journals.carry(id, broadcast.NextSession(id.Session), pastCut); err != nil {
+		if err := s.carryPastCut(id, status.EndSegment); err != nil {
 			return err
 		}
 		s.carried[id] = from.journalBytes
 		signal(s.saveNow)
 	}
+	if discarded {
+		delete(s.refused, id)
+		return s.removeJournal(id)
+	}
 	// Captions that an account's limit has refused are offered again only after refusedInterval.
-	if !discarded && time.Since(s.refused[id]) < refusedInterval {
+	if time.Since(s.refused[id]) < refusedInterval {
 		return nil
 	}
 	delete(s.refused, id)
-	if !discarded && s.settled[id] != from {
-		err = s.save(ctx, id, from)
-	}
-	if path := s.journals.path(id, journalExt); err == nil && (discarded || isOlder(path, keepJournals)) {
-		err = os.Remove(path)
-		if err == nil {
-			delete(s.settled, id)
-			delete(s.carried, id)
+	if s.settled[id] != from {
+		if err := s.save(ctx, id, from); err != nil {
+			return err
 		}
 	}
-	return err
+	if isOlder(s.journals.path(id, journalExt), keepJournals) {
+		return s.removeJournal(id)
+	}
+	return nil
+}
+
+// carryPastCut copies the cues from a segment on to the next session's journal. A rollover splits a
+// broadcast into two sessions at a segment that has already passed, so those cues are in this journal.
+func (s *saver) carryPastCut(id journalID, segment uint64) error {
+	pastCut := func(c cue) bool { return c.Segment >= segment }
+	return s.journals.carry(id, broadcast.NextSession(id.Session), pastCut)
+}
+
+func (s *saver) removeJournal(id journalID) error {
+	if err := os.Remove(s.journals.path(id, journalExt)); err != nil {
+		return err
+	}
+	delete(s.settled, id)
+	delete(s.carried, id)
+	return nil
 }
 
 func isOlder(path string, age time.Duration) bool {

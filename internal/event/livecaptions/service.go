@@ -242,16 +242,7 @@ func (s *Service) updateStreams() (holding bool) {
 		if status.State.IsOpen() {
 			st.session, st.activeAt = status.Session, time.Now()
 		}
-		for len(st.held) > 0 && (!delayed || st.held[0].Cue.playedBy(edge)) {
-			e := st.held[0]
-			// The text's age is estimated from the whole segments that have played since its own.
-			e.Age = 0
-			if edge != nil && edge.Number > e.Cue.Segment {
-				e.Age = time.Duration(edge.Number-e.Cue.Segment-1) * live.TargetDuration
-			}
-			s.publish(e)
-			st.held = st.held[1:]
-		}
+		s.publishHeld(st, edge, delayed)
 		holding = holding || len(st.held) > 0
 		if time.Since(st.activeAt) > forgetAfter {
 			delete(s.streams, id)
@@ -261,6 +252,21 @@ func (s *Service) updateStreams() (holding bool) {
 		s.mu.Unlock()
 	}
 	return holding
+}
+
+// publishHeld publishes the held entries whose media has played by the end of the segment edge, which
+// may be nil. Without a delay, it publishes all of them. The caller must hold s.mu.
+func (s *Service) publishHeld(st *stream, edge *media.Segment, delayed bool) {
+	for len(st.held) > 0 && (!delayed || st.held[0].Cue.playedBy(edge)) {
+		e := st.held[0]
+		// The text's age is estimated from the whole segments that have played since its own.
+		e.Age = 0
+		if edge != nil && edge.Number > e.Cue.Segment {
+			e.Age = time.Duration(edge.Number-e.Cue.Segment-1) * live.TargetDuration
+		}
+		s.publish(e)
+		st.held = st.held[1:]
+	}
 }
 
 // liveEdge returns the newest segment that this node's viewers can have, or nil.
@@ -301,12 +307,7 @@ func (s *Service) admit(ctx context.Context, id media.LiveID, query url.Values) 
 // is, and also if it was written for a smaller audience than the stream has now.
 func (s *Service) isVisible(l *line) bool {
 	e := &l.source
-	var session string
-	s.mu.Lock()
-	if st := s.streams[e.Stream]; st != nil {
-		session = st.session
-	}
-	s.mu.Unlock()
+	session := s.openSession(e.Stream)
 	// A line stays available for drainTime in any case, and after that only while its broadcast is
 	// open. The broadcast may have rolled over to its next session.
 	recent := time.Since(l.shownAt) < drainTime
@@ -319,6 +320,23 @@ func (s *Service) isVisible(l *line) bool {
 			session = status.Session
 		}
 	}
+	hasEnded := session == ""
+	return s.mayServe(e, recent, hasEnded)
+}
+
+// openSession returns a stream's open session as of the last updateStreams, or "".
+func (s *Service) openSession(id media.LiveID) string {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	if st := s.streams[id]; st != nil {
+		return st.session
+	}
+	return ""
+}
+
+// mayServe applies the stream's privacy and the rules for its media to an entry. recent says that the
+// entry was shown within drainTime, and hasEnded that the stream has no open broadcast.
+func (s *Service) mayServe(e *entry, recent, hasEnded bool) bool {
 	v, ok := s.opts.Library.Video(string(e.Stream))
 	// These are the first segments that the stream may serve from memory and from its recordings.
 	buffered, recorded := s.opts.Library.FirstSegment(e.Stream)
@@ -327,7 +345,6 @@ func (s *Service) isVisible(l *line) bool {
 	if !ok || wasWidened || e.Cue.Segment < buffered {
 		return false
 	}
-	hasEnded := session == ""
 	if !s.opts.Library.AdmitEpoch(e.Stream, e.Cue.Epoch, hasEnded) {
 		return false
 	}

@@ -98,23 +98,21 @@ func group(cues []placedCue, duration, shortest time.Duration) (blocks []block) 
 		// A cue starts early enough to be read before the video ends, but never before the previous
 		// cue.
 		at := max(min(c.at, duration-minDisplay), previous)
-		end := min(at+max(holdTime, time.Duration(utf8.RuneCountInString(c.text))*timePerCharacter), duration)
+		readingTime := time.Duration(utf8.RuneCountInString(c.text)) * timePerCharacter
+		end := min(at+max(holdTime, readingTime), duration)
 		paused := at-previous > maxPause
 		previous = at
 		// If the last block is still showing, the cue clears it, joins it or replaces it.
 		if n := len(blocks); n > 0 && at < blocks[n-1].end {
 			b := &blocks[n-1]
-			complete := paused || sentenceEnd.MatchString(b.text) || utf8.RuneCountInString(b.text+c.text) >= blockLength
+			complete := paused || b.endsBefore(c.text)
 			switch {
 			case c.text == "": // clears the block, but not before it has shown for a moment
 				b.end = min(b.end, max(at, b.start+minDisplay/2))
 			// The cue joins the block if the block has not shown for long enough or is incomplete. A
 			// lone newline only ends the block's line, so it joins too.
 			case at-b.start < shortest || !complete || c.text == "\n":
-				if !attached.MatchString(c.text) {
-					b.text += " "
-				}
-				b.text, b.end = b.text+c.text, max(b.end, end)
+				b.extend(c.text, end)
 				continue
 			default:
 				b.end = at
@@ -125,6 +123,20 @@ func group(cues []placedCue, duration, shortest time.Duration) (blocks []block) 
 		}
 	}
 	return blocks
+}
+
+// endsBefore reports whether the block has ended its sentence, or has no room for the next text.
+func (b *block) endsBefore(next string) bool {
+	return sentenceEnd.MatchString(b.text) || utf8.RuneCountInString(b.text+next) >= blockLength
+}
+
+// extend appends text to the block, which then lasts at least until end.
+func (b *block) extend(text string, end time.Duration) {
+	if !attached.MatchString(text) {
+		b.text += " "
+	}
+	b.text += text
+	b.end = max(b.end, end)
 }
 
 // dropBefore removes the blocks of live captions that start before a time. It does not change an

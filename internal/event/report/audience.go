@@ -33,9 +33,15 @@ func (r Routes) audiences(ctx context.Context, history []talks.Aired, now time.T
 		}
 		divided[s.Room] = append(divided[s.Room], intervals...)
 	}
-	// Share out the intervals of the divided sessions. Each entry is cut off where the room's next one
-	// starts, so that no viewer counts twice: if an entry's replay was deleted, it has the times of its
-	// whole session again, which include the session's other parts.
+	addDivided(totals, history, divided, now)
+	return totals, nil
+}
+
+// addDivided shares out the intervals of the divided sessions, given by room, among the totals of the
+// history's entries. Each entry is cut off where the room's next one starts, so that no viewer counts
+// twice: if an entry's replay was deleted, it has the times of its whole session again, which include
+// the session's other parts.
+func addDivided(totals []attendance.Total, history []talks.Aired, divided map[string][]attendance.Interval, now time.Time) {
 	nextStart := map[string]time.Time{} // by room
 	for i, s := range slices.Backward(history) {
 		end := cmp.Or(s.End, now)
@@ -52,7 +58,6 @@ func (r Routes) audiences(ctx context.Context, history []talks.Aired, now time.T
 			totals[i].Watched += share.Watched
 		}
 	}
-	return totals, nil
 }
 
 // shareOf returns the part of an interval's audience that lies between start and end.
