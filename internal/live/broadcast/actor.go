@@ -236,13 +236,7 @@ func (a *actor) startSession(ctx context.Context, settings *Live, r Request) (*S
 	a.broadcastUUID, a.startedAt = open.Session, open.Start
 	a.uncommitted, a.standingIn, a.takenOver = uncommitted, false, false
 	a.hadNoMedia = startPosition.PartTarget == 0 // the stream's first chunk sets the part target
-	switch limit := lowerLimit(settings.Limits.BitRate, r.MaxBitRate); {
-	case r.Fallback: // it must not clear the encoder's health findings
-	case r.previous != nil:
-		a.vitals.Continue(r.previous.actor.vitals, limit)
-	default:
-		a.vitals.Connected(now, limit)
-	}
+	a.noteConnection(settings, r, now)
 	a.setState(Running)
 	a.scheduleDurationLimit()
 	a.lives.Log.Info("encoder connected", "live", settings.Name, "epoch", epoch.String(), "protocol", r.Protocol, "encoder", r.Encoder,
@@ -254,6 +248,17 @@ func (a *actor) startSession(ctx context.Context, settings *Live, r Request) (*S
 		})
 	}
 	return s, nil
+}
+
+// noteConnection tells the health monitor about a new source. The caller must hold a.mu.
+func (a *actor) noteConnection(settings *Live, r Request, now time.Time) {
+	switch limit := lowerLimit(settings.Limits.BitRate, r.MaxBitRate); {
+	case r.Fallback: // it must not clear the encoder's health findings
+	case r.previous != nil:
+		a.vitals.Continue(r.previous.actor.vitals, limit)
+	default:
+		a.vitals.Connected(now, limit)
+	}
 }
 
 func (a *actor) currentSession() (*Session, error) {
@@ -340,111 +345,6 @@ func (a *actor) startRecording(ctx context.Context, open *OpenBroadcast, stream 
 	a.mu.Lock()
 	a.recording = r
 	a.mu.Unlock()
-}
-
-// sessionEnded is called once when a session ends, after its last chunk.
-func (a *actor) sessionEnded(s *Session, departure DisconnectReason) {
-	a.lives.sessionEnds.WithLabelValues(departure.String()).Inc()
-	hasFallback := s.FallbackFollows()
-	a.mu.Lock()
-	defer a.mu.Unlock()
-	if a.session != s {
-		return // another encoder has taken over
-	}
-	now := time.Now()
-	a.session = nil
-	a.decidedEpoch = s.epoch
-	a.delivered.extend(s.delivered)
-	hasStopped := s.presenterHasStopped(departure)
-	handsOver := hasStopped && hasFallback
-	a.sourceLost, a.departure = departure == Lost && !handsOver, departure
-	a.vitals.Disconnected(now, !a.sourceLost)
-	a.playedShow = s.request.Show
-	if s.presenter != "" {
-		a.lastPresenter = Departure{Name: s.presenter, At: now, Reason: departure, HasStopped: hasStopped}
-	}
-	a.lives.Log.Info("encoder disconnected", "live", a.settings.Name, "epoch", s.epoch.String(), "departure", departure.String(),
-		"lasted", now.Sub(a.stateChangedAt).Round(time.Second))
-	s.stream.Interrupt(s.epoch)
-	a.setState(Interrupted)
-	if s.paused {
-		a.pausedAt = a.stateChangedAt
-	}
-	switch {
-	// No end is scheduled. After a shutdown the next process ends the broadcast, and after a
-	// takeover the other node does.
-	case a.stopped, a.takenOver:
-	// A rehearsal does not wait for its encoder to reconnect, however the encoder left.
-	case a.settings.RehearsalOf != "":
-		a.scheduleEnd(0, ReasonCleanStop)
-	// Even after a clean stop, the broadcast stays open long enough for its fallback to start.
-	case hasFallback:
-		a.scheduleEnd(max(a.lives.Config.Grace, fallbackGrace), ReasonLost)
-	case departure == CleanStop:
-		a.scheduleEnd(0, ReasonCleanStop)
-	default:
-		a.scheduleEnd(a.lives.Config.Grace, ReasonLost)
-	}
-}
-
-// handleUnknownOpen handles an encoder that was rejected after its broadcast may have been opened
-// in the register. Such a broadcast must still be ended, so an end or a later check is scheduled.
-// Nothing is needed if the node is stopping or the actor already has an open broadcast.
-func (a *actor) handleUnknownOpen(open *OpenBroadcast, reason error) {
-	a.mu.Lock()
-	defer a.mu.Unlock()
-	var refusal *Refusal
-	switch {
-	case a.stopped, a.state == Running, a.state == Interrupted:
-	case a.lives.cluster() != nil: // the node that is responsible for the stream ends the broadcast
-	// The broadcast is known to be open. It ends unless an encoder arrives in time.
-	case open.Session != "":
-		a.awaitEncoder(open)
-	// Unlike a refusal, any other error leaves open whether the write was applied.
-	case !errors.As(reason, &refusal):
-		a.schedule(unknownOutcomeWait, a.resolveUnknownOpen)
-	}
-}
-
-// resolveUnknownOpen checks whether a broadcast was opened although the write seemed to fail, and
-// if so waits for an encoder.
-func (a *actor) resolveUnknownOpen() {
-	open, err := a.lives.Register.ListOpen(a.lives.workCtx)
-	a.mu.Lock()
-	defer a.mu.Unlock()
-	switch {
-	case a.stopped, a.state == Running, a.state == Interrupted:
-	case err != nil:
-		a.schedule(unknownOutcomeWait, a.resolveUnknownOpen)
-	default:
-		for i := range open {
-			if open[i].Live.ID == a.id {
-				a.awaitEncoder(&open[i])
-			}
-		}
-	}
-}
-
-// resumeAfterRestart resumes a broadcast that was open when the process started.
-func (a *actor) resumeAfterRestart(o *OpenBroadcast) {
-	a.mu.Lock()
-	defer a.mu.Unlock()
-	a.awaitEncoder(o)
-	a.sourceLost = true
-	a.lives.Log.Info("recovered open broadcast; waiting for the encoder to reconnect",
-		"live", a.settings.Name, "grace", a.lives.Config.Grace)
-}
-
-// awaitEncoder puts a broadcast into the Interrupted state, as if its encoder had just been lost,
-// and schedules its end. The caller must hold a.mu.
-func (a *actor) awaitEncoder(o *OpenBroadcast) {
-	if !a.state.IsOpen() {
-		a.vitals.ClearHistory()
-	}
-	a.settings, a.hadNoMedia = o.Live, false
-	a.broadcastUUID, a.startedAt = o.Session, o.Start
-	a.setState(Interrupted)
-	a.scheduleEnd(a.reconnectTimeout(), ReasonLost)
 }
 
 func (a *actor) setState(s State) {

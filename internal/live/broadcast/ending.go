@@ -123,13 +123,7 @@ func (a *actor) end(ctx context.Context, reason EndReason) error {
 	}
 
 	err := a.commitEnd(ctx, broadcastUUID, endedAt, reason)
-	retention := endedRetention
-	// If the encoder was rejected before it sent any media, keep the actor longer, so that the
-	// owner can still see the reason.
-	noRecording := &Outcome{} // decide from the stream alone
-	if a.vitals.RejectionText() != "" && a.neverStarted(noRecording) {
-		retention = rejectionRetention
-	}
+	retention := a.retentionAfterEnd()
 	a.mu.Lock()
 	defer a.mu.Unlock()
 	a.recording = nil
@@ -137,6 +131,16 @@ func (a *actor) end(ctx context.Context, reason EndReason) error {
 		a.schedule(retention, a.dropIfIdle)
 	}
 	return err
+}
+
+// retentionAfterEnd returns how long the actor stays in memory. If the encoder was rejected before it
+// sent any media, that is longer, so that the owner can still see the reason.
+func (a *actor) retentionAfterEnd() time.Duration {
+	noRecording := &Outcome{} // decide from the stream alone
+	if a.vitals.RejectionText() != "" && a.neverStarted(noRecording) {
+		return rejectionRetention
+	}
+	return endedRetention
 }
 
 // commitEnd finishes the recording and commits the end to the register, retrying until it succeeds
@@ -166,43 +170,28 @@ func (a *actor) commitEnd(ctx context.Context, broadcastUUID string, at time.Tim
 		a.postponeEnd(nodeCtx, broadcastUUID, outcome)
 		return nil
 	}
+	return a.writeEndWithRetry(ctx, nodeCtx, broadcastUUID, outcome)
+}
+
+// writeEndWithRetry writes the end to the register, or to the journal if it cannot wait for that. A
+// waiting encoder may cancel ctx, whereas nodeCtx ends only if the node gives up.
+func (a *actor) writeEndWithRetry(ctx, nodeCtx context.Context, broadcastUUID string, outcome Outcome) error {
 	start := time.Now()
 	backoff := retry.Backoff{Min: minBackoff, Max: maxBackoff}
 	for {
 		err := a.checkOwnership(ctx)
 		if errors.Is(err, ErrSuperseded) {
 			a.lives.Log.Info("broadcast continues on another node; not ending it", "live", a.liveName())
-			a.mu.Lock()
-			uncommitted := a.uncommitted
-			a.mu.Unlock()
-			if uncommitted {
-				// This broadcast's recording will be merged into the other node's broadcast.
-				return cmp.Or(a.journalEnd(outcome), err)
-			}
-			return err
+			return cmp.Or(a.journalEndIfUncommitted(outcome), err)
 		}
 		if err == nil {
-			a.mu.Lock()
-			outcome.Epoch, outcome.Rehearsal = a.epoch, a.settings.leavesNoRecord()
-			// endedForOwner names a broadcast that this node ends in place of its unreachable
-			// ingest node. abandoned names it too if the reason is that a venue's node never came
-			// back.
-			outcome.Partial = a.endedForOwner == broadcastUUID
-			if a.abandoned == broadcastUUID {
-				outcome.UnreachableNode = a.owner
-			}
-			a.mu.Unlock()
+			a.addOwnership(&outcome, broadcastUUID)
 			err = a.lives.Register.End(ctx, a.currentBroadcast(), outcome)
 		}
 		if err == nil || nodeCtx.Err() != nil {
 			return err
 		}
-		// Stop retrying and journal the end in three cases: the cluster has no quorum, the disk has
-		// failed and the node may work without it, or a waiting encoder has canceled ctx. An error
-		// that may be a brief outage counts as no quorum only after minTakeoverWait.
-		noQuorum := errors.Is(err, state.ErrNoQuorum) || isQuorumError(err) && time.Since(start) > minTakeoverWait
-		diskFailed := errors.Is(err, state.ErrDiskFailed) && a.lives.Provisional
-		if noQuorum && a.lives.cluster() != nil || diskFailed || ctx.Err() != nil {
+		if a.shouldPostponeEnd(ctx, err, start) {
 			a.lives.Log.Warn("cannot commit end of broadcast now; will retry in the background", "live", a.liveName(), "error", err)
 			a.postponeEnd(nodeCtx, broadcastUUID, outcome)
 			return nil
@@ -214,6 +203,41 @@ func (a *actor) commitEnd(ctx context.Context, broadcastUUID string, at time.Tim
 			return err
 		}
 	}
+}
+
+// journalEndIfUncommitted journals the end of a superseded broadcast whose start was never committed.
+// Its recording will be merged into the other node's broadcast.
+func (a *actor) journalEndIfUncommitted(outcome Outcome) error {
+	a.mu.Lock()
+	uncommitted := a.uncommitted
+	a.mu.Unlock()
+	if !uncommitted {
+		return nil
+	}
+	return a.journalEnd(outcome)
+}
+
+// addOwnership adds to an outcome under which claim, and for which node, the broadcast is ended.
+func (a *actor) addOwnership(outcome *Outcome, broadcastUUID string) {
+	a.mu.Lock()
+	defer a.mu.Unlock()
+	outcome.Epoch, outcome.Rehearsal = a.epoch, a.settings.leavesNoRecord()
+	// endedForOwner names a broadcast that this node ends in place of its unreachable ingest node.
+	// abandoned names it too if the reason is that a venue's node never came back.
+	outcome.Partial = a.endedForOwner == broadcastUUID
+	if a.abandoned == broadcastUUID {
+		outcome.UnreachableNode = a.owner
+	}
+}
+
+// shouldPostponeEnd reports whether to stop retrying after err and journal the end. There are three
+// cases: the cluster has no quorum, the disk has failed and the node may work without it, or a
+// waiting encoder has canceled ctx. An error that may be a brief outage counts as no quorum only
+// after minTakeoverWait.
+func (a *actor) shouldPostponeEnd(ctx context.Context, err error, firstAttempt time.Time) bool {
+	noQuorum := errors.Is(err, state.ErrNoQuorum) || isQuorumError(err) && time.Since(firstAttempt) > minTakeoverWait
+	diskFailed := errors.Is(err, state.ErrDiskFailed) && a.lives.Provisional
+	return noQuorum && a.lives.cluster() != nil || diskFailed || ctx.Err() != nil
 }
 
 // mayPostponeEnd reports whether the end of a broadcast may move to the journal at any point. That

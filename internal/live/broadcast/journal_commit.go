@@ -27,29 +27,33 @@ func (w *watcher) commitJournalAsync(now time.Time) {
 		return
 	}
 	w.lastCommitAttempt = now
-	w.goBackground(func(ctx context.Context) {
-		select {
-		case w.mergeLock <- struct{}{}:
-			defer func() { <-w.mergeLock }()
-		default:
-			return // an earlier merge is still running
+	w.goBackground(w.commitAndMerge)
+}
+
+// commitAndMerge commits the journal, and then merges the recordings of the entries whose Into field
+// names another broadcast.
+func (w *watcher) commitAndMerge(ctx context.Context) {
+	select {
+	case w.mergeLock <- struct{}{}:
+		defer func() { <-w.mergeLock }()
+	default:
+		return // an earlier merge is still running
+	}
+	timeoutCtx, cancel := context.WithTimeout(ctx, finishRetryTimeout)
+	err := w.commitJournal(timeoutCtx, "")
+	cancel()
+	if err != nil && !isQuorumError(err) && ctx.Err() == nil {
+		w.Log.Warn("failed to commit broadcast; retrying", "error", err)
+	}
+	for _, entry := range w.journal.listEnded("") {
+		if entry.Into == "" {
+			continue
 		}
-		timeoutCtx, cancel := context.WithTimeout(ctx, finishRetryTimeout)
-		err := w.commitJournal(timeoutCtx, "")
-		cancel()
-		if err != nil && !isQuorumError(err) && ctx.Err() == nil {
-			w.Log.Warn("failed to commit broadcast; retrying", "error", err)
+		if err := w.mergeRecording(ctx, &entry); err != nil && ctx.Err() == nil {
+			// For example, the other broadcast is still being recorded here.
+			w.Log.Debug("cannot merge recordings yet", "session", entry.Session, "into", entry.Into, "error", err)
 		}
-		for _, entry := range w.journal.listEnded("") {
-			if entry.Into == "" {
-				continue
-			}
-			if err := w.mergeRecording(ctx, &entry); err != nil && ctx.Err() == nil {
-				// For example, the other broadcast is still being recorded here.
-				w.Log.Debug("cannot merge recordings yet", "session", entry.Session, "into", entry.Into, "error", err)
-			}
-		}
-	})
+	}
 }
 
 // commitJournal writes the ended broadcasts in the journal to the register, oldest first. If id is

@@ -138,96 +138,18 @@ func New(o Options) *Lives {
 		broadcastEnds: f.CounterVec("shoal_broadcast_ends_total", "Ended broadcasts, by reason.", "reason"),
 		rolloverCount: f.Counter("shoal_broadcast_rollovers_total",
 			"Recordings that rolled over into a replay while their broadcast continued."),
-		sourceLog: newSourceLog(),
-		journal:   newJournal(o.Folder), commitLock: make(chan struct{}, 1), mergeLock: make(chan struct{}, 1),
-		actors: map[media.LiveID]*actor{}, shadowStates: map[media.LiveID]*shadowState{}, orphans: map[media.LiveID]time.Time{},
+		sourceLog:    newSourceLog(),
+		journal:      newJournal(o.Folder),
+		commitLock:   make(chan struct{}, 1),
+		mergeLock:    make(chan struct{}, 1),
+		actors:       map[media.LiveID]*actor{},
+		shadowStates: map[media.LiveID]*shadowState{},
+		orphans:      map[media.LiveID]time.Time{},
 	}
 	l.workCtx, l.cancelWork = context.WithCancel(context.Background())
 	f.GaugeFunc("shoal_broadcast_lives", "Streams on this node that are live or waiting for their encoder to reconnect.",
 		func() float64 { return float64(len(withoutLanguages(l.localStatuses()))) })
 	return l
-}
-
-// Recover resumes the broadcasts that a previous process left open. Each broadcast waits for its
-// encoder as if the encoder had just been lost, unless package absence decides otherwise. In a
-// cluster, Recover resumes only the broadcasts for which this node is responsible. Recover must be
-// called once, before Publish.
-func (l *Lives) Recover(ctx context.Context) error {
-	open, err := l.Register.ListOpen(ctx)
-	if err != nil {
-		return fmt.Errorf("recover open broadcasts: %w", err)
-	}
-	if err := l.journal.load(); err != nil {
-		return err
-	}
-	c := l.cluster()
-	for i := range open {
-		if entry, ok := l.journal.get(open[i].Session); ok {
-			if entry.Over {
-				continue
-			}
-			// The start was committed, but the process stopped before it updated the journal.
-			if err := l.journal.drop(entry.Session); err != nil {
-				return err
-			}
-		}
-		var owner Owner
-		if c != nil {
-			if owner, err = c.Owner(ctx, open[i].Live.ID); err != nil {
-				return fmt.Errorf("look up owner of open broadcast: %w", err)
-			}
-			if !isResponsible(c, owner) {
-				continue
-			}
-		}
-		a, ok := l.ensureActor(&open[i].Live)
-		switch {
-		case !ok:
-			return ErrStopping
-		case c != nil:
-			standingIn := owner.Node != c.Self()
-			a.takeOver(&open[i], owner, standingIn)
-		default:
-			a.resumeAfterRestart(&open[i])
-		}
-		// Report the restart if the broadcast ran on this node. It has no owner after a clean
-		// shutdown, which releases the claim. On a single node, owner is empty too, so the nil c is
-		// not used.
-		if owner.Node == "" || owner.Node == c.Self() {
-			a.vitals.Restarted(time.Now())
-		}
-	}
-	// The journal's remaining open entries are broadcasts whose start was never committed.
-	for _, entry := range l.journal.list() {
-		if entry.Over {
-			continue
-		}
-		a, ok := l.ensureActor(&entry.Live)
-		if !ok {
-			return ErrStopping
-		}
-		if a.isOpen() { // another broadcast is open, so the journaled broadcast is merged into it
-			entry.Over, entry.Outcome.At = true, time.Now()
-			if entry.Outcome.Recorded, err = l.recoverRecording(ctx, entry.Session); err != nil {
-				entry.Outcome.Error = finishFailure(err)
-			}
-			if err := l.journal.put(entry); err != nil {
-				return err
-			}
-			continue
-		}
-		a.resumeUncommitted(&entry)
-	}
-	l.watchRestarts()
-	return nil
-}
-
-// recoverRecording returns what a previous process recorded of a broadcast.
-func (l *Lives) recoverRecording(ctx context.Context, session string) (*Recorded, error) {
-	if l.Recorder == nil {
-		return nil, nil
-	}
-	return l.Recorder.Recover(ctx, session)
 }
 
 // ensureActor finds or creates a stream's actor. It returns false if the node is stopping.
@@ -298,15 +220,7 @@ func (l *Lives) Publish(ctx context.Context, r Request) (*Session, error) {
 		if !ok {
 			return nil, ErrStopping
 		}
-		// Memory is checked for a new stream, and for one that was disconnected for lack of memory
-		// (wasShed). It is not checked for an encoder that moves to or from its rehearsal
-		// (r.previous), because one stream replaces the other. Nor is it checked for a new
-		// language, which is only audio.
-		isNewStream := !a.isOpen() && settings.LanguageOf == ""
-		needsMemory := r.previous == nil && (isNewStream || a.wasShed.Load())
-		lacksMemory := needsMemory && l.HasMemory != nil && !l.HasMemory(settings.ID)
-		// A broadcast that is open on another node is accepted despite the lack of memory.
-		if lacksMemory && l.responsibleNode(ctx, settings.ID) == "" {
+		if l.mustRejectForMemory(ctx, a, &settings, r) {
 			a.vitals.Reject(vitals.Rejection{Code: vitals.RejectedMemory}, time.Now())
 			return nil, errNoMemory
 		}
@@ -321,6 +235,19 @@ func (l *Lives) Publish(ctx context.Context, r Request) (*Session, error) {
 		}
 		return s, nil
 	}
+}
+
+// mustRejectForMemory reports whether the node lacks the memory for an encoder's stream.
+//
+// Memory is checked for a new stream, and for one that was disconnected for lack of memory
+// (wasShed). It is not checked for an encoder that moves to or from its rehearsal (r.previous),
+// because one stream replaces the other. Nor is it checked for a new language, which is only audio.
+func (l *Lives) mustRejectForMemory(ctx context.Context, a *actor, settings *Live, r Request) bool {
+	isNewStream := !a.isOpen() && settings.LanguageOf == ""
+	needsMemory := r.previous == nil && (isNewStream || a.wasShed.Load())
+	lacksMemory := needsMemory && l.HasMemory != nil && !l.HasMemory(settings.ID)
+	// A broadcast that is open on another node is accepted despite the lack of memory.
+	return lacksMemory && l.responsibleNode(ctx, settings.ID) == ""
 }
 
 // End disconnects the encoder and ends the broadcast, which keeps all media that has reached this

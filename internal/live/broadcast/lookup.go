@@ -33,20 +33,26 @@ func (l *Lives) Get(id media.LiveID) (Status, bool) {
 		}
 	}
 	if a == nil {
-		// The register lists the stream as live until the end is committed, so check the journal.
-		if entry, ok := l.pendingEnd(id); ok && entry.Live.Permanent {
-			return Status{
-				Live:    entry.Live,
-				State:   Ended,
-				Since:   entry.Outcome.At,
-				Session: entry.Session,
-				Started: entry.Start,
-				Info:    live.Info{Live: id},
-			}, true
-		}
-		return Status{}, false
+		return l.journaledStatus(id)
 	}
 	return l.withNodes(a.status()), true
+}
+
+// journaledStatus returns the status of a permanent stream whose end is still in the journal, this
+// node's file of uncommitted changes. The register lists the stream as live until the end is committed.
+func (l *Lives) journaledStatus(id media.LiveID) (Status, bool) {
+	entry, ok := l.pendingEnd(id)
+	if !ok || !entry.Live.Permanent {
+		return Status{}, false
+	}
+	return Status{
+		Live:    entry.Live,
+		State:   Ended,
+		Since:   entry.Outcome.At,
+		Session: entry.Session,
+		Started: entry.Start,
+		Info:    live.Info{Live: id},
+	}, true
 }
 
 // ownerIsBack reports whether the actor holds the broadcast open for a node that is reachable

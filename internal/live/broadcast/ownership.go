@@ -154,17 +154,18 @@ func (a *actor) checkMayEnd(ctx context.Context, reason EndReason) error {
 		return ErrNotRunning
 	}
 	if err != nil {
-		a.mu.Lock()
-		if !a.stopped {
-			// Retry, unless the watcher releases the stream first.
-			a.scheduleEnd(minTakeoverWait, ReasonLost)
-		}
-		a.mu.Unlock()
+		a.retryEndLater()
 		if refused {
 			return ErrNotRunning
 		}
 		return fmt.Errorf("claim stream %s from unreachable node: %w", name, err)
 	}
+	a.becomeOwnerToEnd(owner, epoch, reason)
+	return nil
+}
+
+// becomeOwnerToEnd stops standing in for owner, now that this node has claimed the given epoch.
+func (a *actor) becomeOwnerToEnd(owner string, epoch media.Epoch, reason EndReason) {
 	a.mu.Lock()
 	// commitEnd uses the next two fields to tell the register that the unreachable owner may still
 	// be broadcasting (abandoned), and that it may have recorded more than this node
@@ -180,7 +181,16 @@ func (a *actor) checkMayEnd(ctx context.Context, reason EndReason) error {
 		a.stream = s
 	}
 	a.mu.Unlock()
-	return nil
+}
+
+// retryEndLater schedules another attempt to end the broadcast, unless the watcher releases the
+// stream first.
+func (a *actor) retryEndLater() {
+	a.mu.Lock()
+	defer a.mu.Unlock()
+	if !a.stopped {
+		a.scheduleEnd(minTakeoverWait, ReasonLost)
+	}
 }
 
 // isClaimOutdated reports whether the stream has been claimed again or released since this node
@@ -401,50 +411,4 @@ func (a *actor) currentBroadcast() string {
 	a.mu.Lock()
 	defer a.mu.Unlock()
 	return a.broadcastUUID
-}
-
-// relinquish yields the stream to the node that has claimed it. It disconnects the encoder but does
-// not end the broadcast.
-func (a *actor) relinquish(reason string) {
-	a.mu.Lock()
-	if a.takenOver || a.dropped || a.stopped {
-		a.mu.Unlock()
-		return
-	}
-	a.takenOver = true
-	a.stopTimer()
-	s, name := a.session, a.settings.Name
-	a.mu.Unlock()
-	a.lives.Log.Info("stream released by this node", "live", name, "reason", reason)
-	if s != nil {
-		s.disconnect()
-	}
-	a.lives.goBackground(func(ctx context.Context) { a.handOver(ctx, s) })
-}
-
-// handOver finishes the local recording and drops the actor after relinquish.
-func (a *actor) handOver(ctx context.Context, s *Session) {
-	if a.lockTransition(ctx) != nil {
-		return
-	}
-	defer a.unlockTransition()
-	if s != nil {
-		s.evict(ctx, time.Second)
-	}
-	a.mu.Lock()
-	// A new encoder may have claimed the stream on this node since relinquish ran.
-	stillTakenOver := a.takenOver && !a.dropped && !a.stopped
-	uncommitted := a.uncommitted
-	a.mu.Unlock()
-	if !stillTakenOver {
-		return
-	}
-	if uncommitted {
-		a.journalForMerge(ctx)
-	}
-	a.stopRecording(ctx)
-	a.mu.Lock()
-	a.dropped, a.session = true, nil
-	a.mu.Unlock()
-	a.lives.dropActorKeepStream(a)
 }

@@ -104,31 +104,30 @@ func (a *actor) rollOverIfDue(ctx context.Context) error {
 	if recording == nil {
 		return nil
 	}
-	// pending is set if an earlier call has split the recording, but failed to commit the rollover.
-	pending, _ := recording.(*splitRecording)
-	var policy RolloverPolicy
-	if pending == nil {
-		var err error
-		policy, err = a.rolloverPolicy(ctx, session, recording.Progress().Duration)
-		if err != nil {
-			return err
-		}
-		neverRollsOver := policy == RolloverPolicy{}
-		if neverRollsOver {
-			return nil
-		}
-		if _, due := splitPoint(stream, recording.Progress(), policy); !due {
-			return nil
-		}
+	// An earlier call may have split the recording, but failed to commit the rollover.
+	if pending, _ := recording.(*splitRecording); pending != nil {
+		return a.retryRollover(ctx, pending)
 	}
-
+	policy, err := a.rolloverPolicy(ctx, session, recording.Progress().Duration)
+	if err != nil {
+		return err
+	}
+	neverRollsOver := policy == RolloverPolicy{}
+	if neverRollsOver {
+		return nil
+	}
+	if _, due := splitPoint(stream, recording.Progress(), policy); !due {
+		return nil
+	}
 	// While the disk hangs, a split could not be committed. The next segment tries again.
-	if pending == nil && !diskResponds(ctx, recording) {
+	if !diskResponds(ctx, recording) {
 		return nil
 	}
-	if pending != nil && !pending.awaitPrevious(ctx, rolloverTimeout) {
-		return nil
-	}
+	return a.startRollover(ctx, recording, stream, policy)
+}
+
+// startRollover splits the recording and commits the rollover.
+func (a *actor) startRollover(ctx context.Context, recording Recording, stream *live.Stream, policy RolloverPolicy) error {
 	if err := a.lockTransition(ctx); err != nil {
 		return err
 	}
@@ -137,14 +136,36 @@ func (a *actor) rollOverIfDue(ctx context.Context) error {
 	if !a.canRollOver(recording) || a.isPaused() {
 		return nil
 	}
-	err := a.checkOwnership(ctx)
-	if err == nil && pending == nil {
-		pending, err = a.split(ctx, recording, stream, policy)
+	if err := a.checkOwnership(ctx); err != nil {
+		return err
 	}
+	pending, err := a.split(ctx, recording, stream, policy)
 	if err != nil {
 		return err
 	}
 	if pending == nil || !pending.awaitPrevious(ctx, rolloverTimeout) {
+		return nil
+	}
+	return a.commitRollover(ctx, pending)
+}
+
+// retryRollover commits the rollover of a recording that is already split. It does nothing while the
+// recording before the split is unfinished.
+func (a *actor) retryRollover(ctx context.Context, pending *splitRecording) error {
+	if !pending.awaitPrevious(ctx, rolloverTimeout) {
+		return nil
+	}
+	if err := a.lockTransition(ctx); err != nil {
+		return err
+	}
+	defer a.unlockTransition()
+	if !a.canRollOver(pending) || a.isPaused() {
+		return nil
+	}
+	if err := a.checkOwnership(ctx); err != nil {
+		return err
+	}
+	if !pending.awaitPrevious(ctx, rolloverTimeout) {
 		return nil
 	}
 	return a.commitRollover(ctx, pending)

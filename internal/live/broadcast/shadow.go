@@ -27,19 +27,9 @@ type shadowState struct {
 // recording survive the loss of that node. epoch is the latest epoch that is known to belong to the
 // broadcast, or 0 if that is uncertain.
 func (l *Lives) shadowStream(ctx context.Context, open *OpenBroadcast, owner string, epoch uint64) {
-	l.mu.Lock()
-	shadow := l.shadowStates[open.Live.ID]
-	isNew := shadow == nil && !l.closed
-	if isNew {
-		shadow = &shadowState{}
-		l.shadowStates[open.Live.ID] = shadow
-	}
-	l.mu.Unlock()
+	shadow := l.ensureShadow(open.Live.ID)
 	if shadow == nil {
 		return // the node is shutting down
-	}
-	if isNew && l.Shadows != nil {
-		l.Shadows.Hold(open.Live.ID)
 	}
 	stream, ok := l.Hub.Stream(open.Live.ID)
 	if !ok || !open.Live.Record || l.Recorder == nil {
@@ -63,13 +53,15 @@ func (l *Lives) shadowStream(ctx context.Context, open *OpenBroadcast, owner str
 	}
 	// If this node plays the stream with a safety delay, the register is ahead of the stream's
 	// media. The new recording must wait until the media has caught up.
-	switch p, delayed := l.Delays.Playout(open.Live.ID); {
-	case !delayed:
-	case !p.Started, p.Previous: // the stream may still carry the previous broadcast
-		l.finishShadowRecording(ctx, open.Live.ID)
-		return
-	case previous.recording != nil && previous.session == open.Previous && stream.Position().Segment <= open.Segment+1:
-		return // the delayed stream has yet to pass the rollover
+	if p, delayed := l.Delays.Playout(open.Live.ID); delayed {
+		if !p.Started || p.Previous { // the stream may still carry the previous broadcast
+			l.finishShadowRecording(ctx, open.Live.ID)
+			return
+		}
+		followsRollover := previous.recording != nil && previous.session == open.Previous
+		if followsRollover && stream.Position().Segment <= open.Segment+1 {
+			return // the delayed stream has yet to pass the rollover
+		}
 	}
 	r, from, err := l.switchRecording(ctx, &previous, open, stream)
 	if err != nil {
@@ -82,6 +74,23 @@ func (l *Lives) shadowStream(ctx context.Context, open *OpenBroadcast, owner str
 	// A recording that is only for rewind (Keep > 0) needs its gaps filled, but not its start.
 	shadow.firstSegment, shadow.backfilled, shadow.lastAttempt = from, open.Live.Keep > 0, time.Time{}
 	l.mu.Unlock()
+}
+
+// ensureShadow returns a stream's shadowState, and starts to relay the stream if that is new. After
+// Close, it creates none and may return nil.
+func (l *Lives) ensureShadow(id media.LiveID) *shadowState {
+	l.mu.Lock()
+	shadow := l.shadowStates[id]
+	isNew := shadow == nil && !l.closed
+	if isNew {
+		shadow = &shadowState{}
+		l.shadowStates[id] = shadow
+	}
+	l.mu.Unlock()
+	if isNew && l.Shadows != nil {
+		l.Shadows.Hold(id)
+	}
+	return shadow
 }
 
 // backfill fetches, in the background, what the owner has recorded and this node has missed.
@@ -162,15 +171,16 @@ func (l *Lives) pruneShadows(ctx context.Context, shadowed map[media.LiveID]bool
 	}
 	l.mu.Unlock()
 	for id, shadow := range stale {
-		if a := l.findActor(id); a == nil {
+		a := l.findActor(id)
+		if a == nil {
 			l.stopShadowing(ctx, id, shadow)
-		} else {
-			select {
-			case a.transition <- struct{}{}:
-				l.stopShadowing(ctx, id, shadow)
-				a.unlockTransition()
-			default: // an encoder is connecting, and will continue this recording
-			}
+			continue
+		}
+		select {
+		case a.transition <- struct{}{}:
+			l.stopShadowing(ctx, id, shadow)
+			a.unlockTransition()
+		default: // an encoder is connecting, and will continue this recording
 		}
 	}
 }

@@ -51,19 +51,24 @@ func timelineEnd(stream *live.Stream) time.Duration {
 	end := last.Start + last.Duration
 	// The frame that is presented last may be in the previous segment.
 	for _, s := range w.Segments[max(0, len(w.Segments)-2):] {
-		if s.Init != last.Init {
-			continue
+		if s.Init == last.Init {
+			end = extendByChunks(end, s)
 		}
-		video := s.Init.Track(media.Video)
-		unpadded := video != nil && !bframes.IsPadded(video.Codec)
-		for _, p := range s.Parts {
-			for _, c := range p.Chunks {
-				ticks := c.DTS + c.Duration
-				if unpadded && c.Track == video.ID {
-					ticks += max(0, bframes.CompositionOffset(c.Data))
-				}
-				end = max(end, media.TicksToDuration(ticks, c.Timescale))
+	}
+	return end
+}
+
+// extendByChunks returns the later of end and the time at which the chunks of s end.
+func extendByChunks(end time.Duration, s *media.Segment) time.Duration {
+	video := s.Init.Track(media.Video)
+	unpadded := video != nil && !bframes.IsPadded(video.Codec)
+	for _, p := range s.Parts {
+		for _, c := range p.Chunks {
+			ticks := c.DTS + c.Duration
+			if unpadded && c.Track == video.ID {
+				ticks += max(0, bframes.CompositionOffset(c.Data))
 			}
+			end = max(end, media.TicksToDuration(ticks, c.Timescale))
 		}
 	}
 	return end
@@ -73,10 +78,10 @@ func timelineEnd(stream *live.Stream) time.Duration {
 // the same decoders. Without the copy, the data could still differ in the declared bit rate, and
 // some players stop when they see a second init segment.
 func reuseInit(next, previous *media.Init) {
-	if previous != nil && slices.EqualFunc(next.Tracks, previous.Tracks, func(a, b media.Track) bool {
-		return a.ID == b.ID && a.Timescale == b.Timescale && a.Width == b.Width &&
-			bytes.Equal(a.Codec.Config(), b.Codec.Config())
-	}) {
+	sameDecoder := func(a, b media.Track) bool {
+		return a.ID == b.ID && a.Timescale == b.Timescale && a.Width == b.Width && bytes.Equal(a.Codec.Config(), b.Codec.Config())
+	}
+	if previous != nil && slices.EqualFunc(next.Tracks, previous.Tracks, sameDecoder) {
 		next.Data = previous.Data
 	}
 }

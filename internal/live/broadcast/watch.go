@@ -92,14 +92,7 @@ func (w *watcher) poll(ctx context.Context, c Cluster, now time.Time) time.Durat
 			w.lastCheck = now
 		}
 		err := w.checkAll(ctx, c, actors, timerFired)
-		failed := err != nil
-		// Log only the first of several consecutive failures.
-		if failed != w.failing && ctx.Err() == nil {
-			w.failing = failed
-			if failed {
-				w.Log.Error("failed to monitor streams on other nodes; retrying", "error", err)
-			}
-		}
+		w.logFirstFailure(ctx, err)
 	}
 	for _, a := range actors {
 		if a.hasSession() {
@@ -107,6 +100,18 @@ func (w *watcher) poll(ctx context.Context, c Cluster, now time.Time) time.Durat
 		}
 	}
 	return checkInterval
+}
+
+// logFirstFailure notes the result of checkAll, and logs only the first of several consecutive failures.
+func (w *watcher) logFirstFailure(ctx context.Context, err error) {
+	failed := err != nil
+	if failed == w.failing || ctx.Err() != nil {
+		return
+	}
+	w.failing = failed
+	if failed {
+		w.Log.Error("failed to monitor streams on other nodes; retrying", "error", err)
+	}
 }
 
 // openActors lists the actors whose broadcasts are open.
@@ -160,16 +165,9 @@ func (a *actor) checkClaim(ctx context.Context, c Cluster) {
 // checkAll checks all open broadcasts. timerFired is true if the timer triggered the check, and
 // false if a change to the replicated state did.
 func (w *watcher) checkAll(ctx context.Context, c Cluster, actors []*actor, timerFired bool) error {
-	var broadcasts []OpenBroadcast
-	// Skip the read if the state has not changed since it last showed no open broadcast.
-	if w.emptyIndex == 0 || w.emptyIndex != w.index {
-		var err error
-		if broadcasts, err = w.Register.ListOpen(ctx); err != nil {
-			return err
-		}
-		if len(broadcasts) == 0 {
-			w.emptyIndex = w.index
-		}
+	broadcasts, err := w.readOpenBroadcasts(ctx)
+	if err != nil {
+		return err
 	}
 	openSessions := map[string]bool{}
 	shadowed := map[media.LiveID]bool{}
@@ -204,6 +202,22 @@ func (w *watcher) checkAll(ctx context.Context, c Cluster, actors []*actor, time
 		w.sweepOrphans()
 	}
 	return errors.Join(errs...)
+}
+
+// readOpenBroadcasts lists the register's open broadcasts. It skips the read if the state has not
+// changed since it last showed none.
+func (w *watcher) readOpenBroadcasts(ctx context.Context) ([]OpenBroadcast, error) {
+	if w.emptyIndex != 0 && w.emptyIndex == w.index {
+		return nil, nil
+	}
+	broadcasts, err := w.Register.ListOpen(ctx)
+	if err != nil {
+		return nil, err
+	}
+	if len(broadcasts) == 0 {
+		w.emptyIndex = w.index
+	}
+	return broadcasts, nil
 }
 
 // recheckKey disconnects an encoder whose key has been revoked or whose owner has been blocked. It
@@ -312,152 +326,4 @@ func (a *actor) takeOver(open *OpenBroadcast, owner Owner, standingIn bool) {
 	limitEpoch(a.recording, owner.Epoch.N)
 	a.awaitEncoder(open)
 	a.lives.Log.Info("ingest node lost; waiting for the encoder to reconnect", "live", a.settings.Name, "node", owner.Node)
-}
-
-// reconcile updates a local broadcast to match the replicated state. It settles a provisional
-// claim, commits an uncommitted start, handles an end by another node, and keeps a shadow assigned.
-func (a *actor) reconcile(ctx context.Context, c Cluster, openSessions map[string]bool, timerFired bool) {
-	a.mu.Lock()
-	provisional := a.epoch.P > 0
-	uncommitted := a.uncommitted
-	endedInRegister := !uncommitted && !openSessions[a.broadcastUUID]
-	shouldRelease := endedInRegister && a.standingIn && a.session == nil
-	// isOwner is also false while the node is stopping, or while an earlier check is still running.
-	isOwner := !a.standingIn && !a.stopped && !a.busy
-	checkShadow := isOwner && timerFired && a.session != nil && !provisional
-	// A commit is retried only on the timer, but an end by another node is handled at once.
-	shouldConfirm := isOwner && ((provisional || uncommitted) && timerFired || endedInRegister)
-	a.busy = a.busy || shouldConfirm
-	a.mu.Unlock()
-	switch {
-	case shouldRelease:
-		a.relinquish("broadcast ended")
-	case shouldConfirm:
-		a.lives.goBackground(func(ctx context.Context) { a.confirmBroadcast(ctx, c) })
-	case checkShadow:
-		if !a.trySetBusy() {
-			return
-		}
-		a.lives.goBackground(func(ctx context.Context) { a.checkPeers(ctx, c) })
-	}
-}
-
-// checkPeers keeps a shadow assigned to a stream that this node owns, and skips ahead if another
-// node requires it.
-func (a *actor) checkPeers(ctx context.Context, c Cluster) {
-	defer a.clearBusy()
-	ctx, cancel := context.WithTimeout(ctx, minTakeoverWait)
-	defer cancel()
-	if c.IsPeerAhead(ctx, a.id) {
-		if err := a.skipAhead(ctx, c); err != nil {
-			a.lives.Log.Warn("failed to skip past another node's sequence numbers; will retry", "live", a.liveName(), "error", err)
-		}
-		return
-	}
-	if err := c.AssignShadow(ctx, a.id); err != nil && !isQuorumError(err) {
-		a.lives.Log.Warn("failed to assign backup node for stream", "error", err)
-	}
-}
-
-// trySetBusy sets a.busy, and reports whether the flag was previously clear. If it returns true,
-// the caller must call clearBusy later.
-func (a *actor) trySetBusy() bool {
-	a.mu.Lock()
-	defer a.mu.Unlock()
-	wasBusy := a.busy
-	a.busy = true
-	return !wasBusy
-}
-
-func (a *actor) clearBusy() {
-	a.mu.Lock()
-	defer a.mu.Unlock()
-	a.busy = false
-}
-
-// confirmBroadcast settles a provisional claim and makes sure that the register has an open
-// broadcast for the stream.
-func (a *actor) confirmBroadcast(ctx context.Context, c Cluster) {
-	defer a.clearBusy()
-	if a.lockTransition(ctx) != nil {
-		return
-	}
-	defer a.unlockTransition()
-	if !a.isOpen() {
-		return
-	}
-	ctx, stop := a.interrupter.allow(ctx)
-	defer stop()
-	ctx, cancel := context.WithTimeout(ctx, minTakeoverWait)
-	defer cancel()
-	err := a.reconcileEpoch(ctx, c)
-	if err == nil {
-		err = a.commitOpen(ctx)
-	}
-	if err == nil {
-		err = a.reopen(ctx)
-	}
-	switch {
-	case errors.Is(err, ErrSuperseded):
-		a.relinquish("quorum assigned the stream to another node")
-	case err != nil && !isQuorumError(err) && ctx.Err() == nil:
-		a.lives.Log.Error("failed to confirm stream started without quorum; retrying", "live", a.liveName(), "error", err)
-	}
-}
-
-// reconcileEpoch commits the claim if it is provisional.
-func (a *actor) reconcileEpoch(ctx context.Context, c Cluster) error {
-	a.mu.Lock()
-	provisional := a.epoch.P > 0
-	a.mu.Unlock()
-	if !provisional {
-		return nil
-	}
-	return a.commitEpoch(ctx, c)
-}
-
-// reopen handles a broadcast that another node ended while it continued here. Any further media
-// belongs to a new broadcast.
-func (a *actor) reopen(ctx context.Context) error {
-	open, err := a.lives.Register.ListOpen(ctx)
-	if err != nil {
-		return err
-	}
-	a.mu.Lock()
-	local := OpenBroadcast{Session: a.broadcastUUID, Live: a.settings, Start: a.startedAt, Ended: true}
-	hasEncoder := a.session != nil
-	a.mu.Unlock()
-	for i := range open {
-		if open[i].Session == local.Session {
-			return nil
-		}
-		if open[i].Live.ID == a.id {
-			if r := a.uncommittedRollover(&open[i]); r != nil {
-				// The first attempt to commit the rollover succeeded after all.
-				return a.commitRollover(ctx, r)
-			}
-			return a.switchBroadcast(ctx, &open[i], local.Session)
-		}
-	}
-	if hasEncoder {
-		var refusal *Refusal
-		// Because local is marked as Ended, switchBroadcast opens a new broadcast in its place.
-		if err = a.switchBroadcast(ctx, &local, local.Session); errors.As(err, &refusal) {
-			return ErrSuperseded // for example, a one-time stream has ended
-		}
-		return err
-	}
-	a.stopRecording(ctx)
-	a.mu.Lock()
-	defer a.mu.Unlock()
-	if a.stopped {
-		return nil
-	}
-	a.stopTimer()
-	if a.stream != nil {
-		a.stream.End(a.epoch)
-	}
-	a.setState(Ended)
-	a.schedule(endedRetention, a.dropIfIdle)
-	return nil
 }

@@ -336,21 +336,32 @@ func (r *Register) FindOverlapping(ctx context.Context, l *broadcast.Live, from,
 		if !endedWithReplay || isOutsidePeriod {
 			continue
 		}
-		status, err := r.catalog.RecordingStatus(ctx, s.UUID)
-		if err == nil {
-			_, err = r.catalog.Video(ctx, s.Replay)
+		ok, err := r.acceptsMerge(ctx, s)
+		if err != nil {
+			return "", err
 		}
-		switch {
-		case errors.Is(err, catalog.ErrNotFound): // the replay was deleted
-		case err != nil:
-			return "", fmt.Errorf("look up a replay: %w", err)
-		// A session is untracked if the catalog has missed its real end. Nothing may be merged into
-		// such a session, so the search continues past it.
-		case !status.Untracked:
+		if ok {
 			return s.UUID, nil
 		}
 	}
 	return "", nil
+}
+
+// acceptsMerge reports whether another recording may be merged into an ended session's replay.
+func (r *Register) acceptsMerge(ctx context.Context, s *catalog.Session) (bool, error) {
+	status, err := r.catalog.RecordingStatus(ctx, s.UUID)
+	if err == nil {
+		_, err = r.catalog.Video(ctx, s.Replay)
+	}
+	switch {
+	case errors.Is(err, catalog.ErrNotFound): // the replay was deleted
+		return false, nil
+	case err != nil:
+		return false, fmt.Errorf("look up a replay: %w", err)
+	}
+	// A session is untracked if the catalog has missed its real end. Nothing may be merged into such
+	// a session.
+	return !status.Untracked, nil
 }
 
 // ListOpen implements broadcast.Register.

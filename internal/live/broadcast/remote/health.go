@@ -71,6 +71,12 @@ func (ctl *Controller) Inspect(ctx context.Context, id media.LiveID) (broadcast.
 		s.Vitals.Findings = unknownHealth(s.Since)
 		return s, true
 	}
+	h.copyTo(&s)
+	return s, true
+}
+
+// copyTo adds the ingest node's report to this node's status of the stream.
+func (h *health) copyTo(s *broadcast.Status) {
 	s.State, s.Since, s.Encoder, s.Protocol, s.Fallback, s.Vitals = h.State, h.Since, h.Encoder, h.Protocol, h.Fallback, h.Vitals
 	s.SourceName, s.Scheduled, s.HandsOver = h.SourceName, h.Scheduled, h.HandsOver
 	s.Recording.On, s.Recording.Bytes, s.Recording.Duration = h.Recording, h.RecordedBytes, h.RecordedDuration
@@ -79,7 +85,6 @@ func (ctl *Controller) Inspect(ctx context.Context, id media.LiveID) (broadcast.
 	if h.RecordingError != "" {
 		s.Recording.Err = errors.New(h.RecordingError)
 	}
-	return s, true
 }
 
 // getWithHandOver is like Get. It also sets HandsOver if a break has ended and the encoder still feeds
@@ -122,17 +127,6 @@ func (ctl *Controller) latestRejections(ctx context.Context, id media.LiveID, fi
 		wg.Go(func() { all[i], _ = ctl.fetchHealth(ctx, node, id) })
 	}
 	wg.Wait()
-	lastActivity := func(h health) (last time.Time) {
-		if h.Session != "" {
-			last = h.Since
-		}
-		for _, f := range h.Vitals.Findings {
-			if f.Since.After(last) {
-				last = f.Since
-			}
-		}
-		return last
-	}
 	all = append(all, ctl.localHealth(id))
 	latest := slices.MaxFunc(all, func(a, b health) int { return lastActivity(a).Compare(lastActivity(b)) })
 	rejections := slices.DeleteFunc(latest.Vitals.Findings, func(f vitals.Finding) bool { return !strings.HasPrefix(f.Code, "rejected_") })
@@ -140,6 +134,19 @@ func (ctl *Controller) latestRejections(ctx context.Context, id media.LiveID, fi
 		return findings
 	}
 	return rejections
+}
+
+// lastActivity returns when a node last saw the stream change its state or get a finding, or zero.
+func lastActivity(h health) (last time.Time) {
+	if h.Session != "" {
+		last = h.Since
+	}
+	for _, f := range h.Vitals.Findings {
+		if f.Since.After(last) {
+			last = f.Since
+		}
+	}
+	return last
 }
 
 func (ctl *Controller) fetchHealth(ctx context.Context, node string, id media.LiveID) (h health, err error) {

@@ -268,14 +268,18 @@ func (ctl *Controller) Serve(_ string, stream net.Conn) {
 		time.AfterFunc(requestTimeout, cancel)
 		err = ctl.execute(ctx, op, target)
 	}
-	reply := "done"
+	_ = c.Send(rpc.Line(replyFor(err)))
+}
+
+// replyFor returns the line that reports a request's result.
+func replyFor(err error) string {
 	switch {
 	case errors.Is(err, broadcast.ErrNotRunning):
-		reply = "none"
+		return "none"
 	case err != nil:
-		reply = strings.ReplaceAll(err.Error(), "\n", "; ")
+		return strings.ReplaceAll(err.Error(), "\n", "; ")
 	}
-	_ = c.Send(rpc.Line(reply))
+	return "done"
 }
 
 // execute carries out a request on this node.
