@@ -324,23 +324,34 @@ func (s *Stream) finishAlternates() {
 // segment.
 func (s *Stream) pruneChildren() {
 	for i, child := range s.children {
-		switch w := child.alternateWindow(); {
+		w := child.alternateWindow()
+		switch {
 		case !child.alt.dropped:
-			neverStarted := w == nil && time.Since(child.alt.createdAt) > maxAlternateLag
-			if neverStarted || w != nil && s.isTooFarBehind(w, child.alt.relayed) {
-				child.drop()
-			} else if w != nil && !groupsCover(w.Groups, w.Last()) && groupsCover(s.groups, w.Last()) {
-				// A child lists its parent's groups. When the child published this window, the
-				// parent had no group for the child's last segment yet. Now it has one, so publish
-				// the window again.
-				child.findRendition(child.alt.id).dirty = true
-				child.publish()
-			}
+			s.checkActiveChild(child, w)
 		case w != nil && s.main.segmentByNumber(w.Last().Number) == nil:
 			// Replace the child with an empty one, which frees its media but keeps its ID known.
 			s.children[i] = s.newChild(child.alt.id, media.Position{})
 			s.children[i].alt.dropped = true
 		}
+	}
+}
+
+// checkActiveChild drops or republishes an active alternate. w is its latest window, or nil if it has
+// no media yet.
+func (s *Stream) checkActiveChild(child *Stream, w *Window) {
+	switch {
+	case w == nil:
+		neverStarted := time.Since(child.alt.createdAt) > maxAlternateLag
+		if neverStarted {
+			child.drop()
+		}
+	case s.isTooFarBehind(w, child.alt.relayed):
+		child.drop()
+	case !groupsCover(w.Groups, w.Last()) && groupsCover(s.groups, w.Last()):
+		// A child lists its parent's groups. When the child published this window, the parent had
+		// no group for the child's last segment yet. Now it has one, so publish the window again.
+		child.findRendition(child.alt.id).dirty = true
+		child.publish()
 	}
 }
 

@@ -183,17 +183,22 @@ func (b *Backlog) add(e BacklogEntry) {
 		b.freeOldest()
 	}
 	for len(b.entries) > maxBacklogEntries || e.At-b.entries[0].At > b.Delay+backlogMargin {
-		// Free the entry's bytes before removing it, unless that has been done already.
-		if b.entries[0].Index == b.firstHeld {
-			b.freeOldest()
-		}
-		if c := b.entries[0].Chunk; c != nil {
-			// The backlog now starts in c's segment, so the mark of the segment before it can go.
-			delete(b.unrecorded, c.Segment-1)
-		}
-		b.entries[0] = BacklogEntry{}
-		b.entries = b.entries[1:]
+		b.removeFirstEntry()
 	}
+}
+
+// removeFirstEntry removes the oldest entry. The caller must hold b.mu.
+func (b *Backlog) removeFirstEntry() {
+	// Free the entry's bytes before removing it, unless that has been done already.
+	if b.entries[0].Index == b.firstHeld {
+		b.freeOldest()
+	}
+	if c := b.entries[0].Chunk; c != nil {
+		// The backlog now starts in c's segment, so the mark of the segment before it can go.
+		delete(b.unrecorded, c.Segment-1)
+	}
+	b.entries[0] = BacklogEntry{}
+	b.entries = b.entries[1:]
 }
 
 func (b *Backlog) entry(index uint64) *BacklogEntry { return &b.entries[index-b.entries[0].Index] }
@@ -226,7 +231,7 @@ func (b *Backlog) free(e *BacklogEntry) {
 	}
 }
 
-// The remaining methods feed the backlog. The caller must hold s.mu.
+// The next four methods feed the backlog. The caller must hold s.mu.
 
 func (s *Stream) addToBacklog(e BacklogEntry) {
 	if b := s.root().backlog; b != nil {
@@ -269,15 +274,8 @@ func (s *Stream) condition() *Condition {
 // Replay applies an entry of another stream's backlog. After an error, the rendition continues at its
 // next checkpoint.
 func (s *Stream) Replay(e *BacklogEntry) error {
-	if c := e.Condition; c != nil {
-		s.mu.Lock()
-		running := !s.runClosed
-		s.mu.Unlock()
-		if c.Ended {
-			s.End(c.Epoch)
-		} else if c.Interrupted && running {
-			s.Interrupt(c.Epoch)
-		}
+	if e.Condition != nil {
+		s.replayCondition(e.Condition)
 		return nil
 	}
 	s.mu.Lock()
@@ -310,6 +308,18 @@ func (s *Stream) Replay(e *BacklogEntry) error {
 		target.drop()
 	}
 	return nil
+}
+
+// replayCondition ends or interrupts the stream if the condition says so. It takes s.mu itself.
+func (s *Stream) replayCondition(c *Condition) {
+	s.mu.Lock()
+	running := !s.runClosed
+	s.mu.Unlock()
+	if c.Ended {
+		s.End(c.Epoch)
+	} else if c.Interrupted && running {
+		s.Interrupt(c.Epoch)
+	}
 }
 
 func (e *BacklogEntry) epoch() media.Epoch {

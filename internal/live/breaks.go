@@ -154,10 +154,17 @@ func (s *Stream) fillable() bool {
 	}
 	init := retained[len(retained)-1].Init
 	video, audio := init.Track(media.Video), init.Track(media.Audio)
-	return init.CountsFillers && (audio == nil || audio.Codec.Silence() != nil) && (video == nil || video.Codec.Name() == "H.264") &&
-		slices.ContainsFunc(retained[max(0, len(retained)-MaxGroupSegments):], func(segment *media.Segment) bool {
-			return segment.Independent && segment.Init == init
-		})
+	if !init.CountsFillers {
+		return false
+	}
+	if audio != nil && audio.Codec.Silence() == nil {
+		return false
+	}
+	if video != nil && video.Codec.Name() != "H.264" {
+		return false
+	}
+	recent := retained[max(0, len(retained)-MaxGroupSegments):]
+	return slices.ContainsFunc(recent, func(segment *media.Segment) bool { return segment.Independent && segment.Init == init })
 }
 
 // hasFillerKeyframe reports whether this node has the keyframe data from which fillers are
@@ -262,30 +269,46 @@ func (b *Breaks) InsertFillers(segments []MergedSegment, ended bool, maxDuration
 	if b.totalFillers() == 0 {
 		return segments
 	}
-	var all []MergedSegment
-	var listedDuration time.Duration
-	hasFillers := false
-	// The list is built from newest to oldest. add returns false once it is long enough.
-	add := func(m MergedSegment) bool {
-		hasFillers = hasFillers || m.Filler > 0
-		if hasFillers && listedDuration >= max(maxDuration, listedTargets*m.Target) {
-			return false
-		}
-		all, listedDuration = append(all, m), listedDuration+m.Duration
-		return true
-	}
+	list := filledList{maxDuration: maxDuration}
 	for _, m := range slices.Backward(segments) {
 		m.Sequence += b.fillersBefore(m.First)
-		fillersLeft := b.FillersAfter(m.End() - 1)
-		for fillersLeft > 0 && add(m.filler(uint32(fillersLeft))) {
-			fillersLeft--
+		// The fillers follow m, so they are added before it, the last one first.
+		for n := b.FillersAfter(m.End() - 1); n > 0; n-- {
+			if !list.add(m.filler(uint32(n))) {
+				return list.oldestFirst()
+			}
 		}
-		if fillersLeft > 0 || !add(m) {
+		if !list.add(m) {
 			break
 		}
 	}
-	slices.Reverse(all)
-	return all
+	return list.oldestFirst()
+}
+
+// filledList is a playlist with fillers, which is built from newest to oldest.
+type filledList struct {
+	maxDuration time.Duration
+	segments    []MergedSegment
+	duration    time.Duration
+	hasFillers  bool
+}
+
+// add adds an older segment, or returns false if the list is long enough. Only fillers can make it
+// too long.
+func (l *filledList) add(m MergedSegment) bool {
+	l.hasFillers = l.hasFillers || m.Filler > 0
+	if l.hasFillers && l.duration >= max(l.maxDuration, listedTargets*m.Target) {
+		return false
+	}
+	l.segments = append(l.segments, m)
+	l.duration += m.Duration
+	return true
+}
+
+// oldestFirst finishes the list, and returns its segments in playback order.
+func (l *filledList) oldestFirst() []MergedSegment {
+	slices.Reverse(l.segments)
+	return l.segments
 }
 
 // withoutRefill omits the segments after a long break until they can fill a player's buffer.

@@ -75,33 +75,48 @@ func captionPairs(codec interface{ Name() string }, sample []byte) (pairs []byte
 		}
 		nal := sample[4 : 4+size]
 		sample = sample[4+size:]
-		// Keep only SEI units, and remove their NAL header: one byte in H.264, and two in H.265.
-		switch {
-		case len(nal) < len(a53Header):
-			continue
-		case nal[0]&0x1f == 6 && codec.Name() == "H.264": // type 6 is SEI
-			nal = nal[1:]
-		case (nal[0]>>1 == prefixSEI || nal[0]>>1 == suffixSEI) && codec.Name() == "H.265":
-			nal = nal[2:]
-		default:
+		sei := seiPayload(codec, nal)
+		if !bytes.Contains(sei, a53Header) {
 			continue
 		}
-		if !bytes.Contains(nal, a53Header) {
-			continue
+		var hasData bool
+		pairs, hasData = appendSEIPairs(pairs, sei)
+		found = found || hasData
+	}
+	return pairs, found
+}
+
+// seiPayload returns an SEI NAL unit without its header, which is one byte in H.264 and two in H.265.
+// It returns nil for other units, and for those that are too short to hold captions.
+func seiPayload(codec interface{ Name() string }, nal []byte) []byte {
+	switch {
+	case len(nal) < len(a53Header):
+		return nil
+	case nal[0]&0x1f == 6 && codec.Name() == "H.264": // type 6 is SEI
+		return nal[1:]
+	case (nal[0]>>1 == prefixSEI || nal[0]>>1 == suffixSEI) && codec.Name() == "H.265":
+		return nal[2:]
+	}
+	return nil
+}
+
+// appendSEIPairs appends the byte pairs in an SEI unit's messages, and reports whether any of them is
+// cc_data.
+func appendSEIPairs(pairs, payload []byte) (extended []byte, found bool) {
+	const registeredUserData = 4 // the message type for ITU-T T.35
+	// Remove the emulation prevention bytes.
+	messages := bytes.ReplaceAll(payload, []byte{0, 0, 3}, []byte{0, 0})
+	for len(messages) > 1 {
+		kind, rest := cutSEINumber(messages)
+		length, rest := cutSEINumber(rest)
+		if length > int64(len(rest)) {
+			break
 		}
-		// Remove the emulation prevention bytes.
-		for sei := bytes.ReplaceAll(nal, []byte{0, 0, 3}, []byte{0, 0}); len(sei) > 1; {
-			kind, rest := cutSEINumber(sei)
-			length, rest := cutSEINumber(rest)
-			if length > int64(len(rest)) {
-				break
-			}
-			// Message type 4 is user data that is registered under ITU-T T.35.
-			if data, ok := bytes.CutPrefix(rest[:length], a53Header); ok && kind == 4 && len(data) >= 2 {
-				pairs, found = appendField1(pairs, data), true
-			}
-			sei = rest[length:]
+		data, isA53 := bytes.CutPrefix(rest[:length], a53Header)
+		if isA53 && kind == registeredUserData && len(data) >= 2 {
+			pairs, found = appendField1(pairs, data), true
 		}
+		messages = rest[length:]
 	}
 	return pairs, found
 }

@@ -63,10 +63,12 @@ func IsExtensible(s *media.Segment, find func(uint64) *media.Segment) bool {
 	next := s
 	for range checkedSegments {
 		previous := find(next.Number - 1)
-		// The duration of s itself is not compared, because s may still be growing.
-		if previous == nil || !previous.Independent || next.Discontinuity ||
-			next != s && (previous.Duration-next.Duration).Abs() > tolerance {
+		if previous == nil || !previous.Independent || next.Discontinuity {
 			return s.Independent // the interval is not fixed, so a group with a keyframe may grow
+		}
+		// The duration of s itself is not compared, because s may still be growing.
+		if next != s && (previous.Duration-next.Duration).Abs() > tolerance {
+			return s.Independent
 		}
 		next = previous
 	}
@@ -129,7 +131,9 @@ func (w *Window) Merged() []MergedSegment {
 		s := g.Merge(w.Retained())
 		// Stop at the first missing group, because a playlist must not skip numbers.
 		// The loop runs backwards, so all[n] is the group that must directly follow g.
-		if n := len(all) - 1; s == nil || n >= 0 && (all[n].Sequence != g.Sequence+1 || all[n].First != g.End()) {
+		n := len(all) - 1
+		leavesGap := n >= 0 && (all[n].Sequence != g.Sequence+1 || all[n].First != g.End())
+		if s == nil || leavesGap {
 			break
 		}
 		all = append(all, MergedSegment{Group: g, Segment: s})
@@ -222,31 +226,42 @@ func (s *Stream) addToGroup(segment *media.Segment) {
 func (s *Stream) startGroup(segment *media.Segment) {
 	init := segment.Init
 	g := Group{
-		Sequence: segment.Number - min(s.position.Omitted.Segments, segment.Number), Epoch: init.Epoch,
-		First: segment.Number, Count: 1, Extensible: IsExtensible(segment, s.main.segmentByNumber), Target: TargetDuration,
-		InitEpoch: init.Epoch, InitIndex: init.Index,
+		Sequence:   segment.Number - min(s.position.Omitted.Segments, segment.Number),
+		Epoch:      init.Epoch,
+		First:      segment.Number,
+		Count:      1,
+		Extensible: IsExtensible(segment, s.main.segmentByNumber),
+		Target:     TargetDuration,
+		InitEpoch:  init.Epoch,
+		InitIndex:  init.Index,
 	}
 	if previous := s.main.segmentByNumber(segment.Number - 1); previous == nil {
 		s.groups = nil // a playlist must not skip numbers, so the groups before a gap are dropped
 	} else if len(s.groups) > 0 {
-		last := s.groups[len(s.groups)-1]
-		// Players stay several target durations behind, so one late keyframe must not raise the
-		// target for the rest of the broadcast.
-		if slices.ContainsFunc(s.groups, func(g Group) bool { return g.Count > 1 }) {
-			g.Target = last.Target
-		}
-		// If the init's bytes are unchanged, keep its old name, and hide a discontinuity at which
-		// the video simply continues.
-		if maps.EqualFunc(previous.Init.Data, init.Data, bytes.Equal) {
-			g.InitEpoch, g.InitIndex = last.InitEpoch, last.InitIndex
-			g.Seamless = segment.Discontinuity && segment.Independent && IsSeamless(previous.Start+previous.Duration, segment.Start)
-		}
+		s.continueLastGroup(&g, previous, segment)
 	}
 	if g.Seamless {
 		s.position.Omitted.Discontinuities++
 	}
 	g.Omitted = s.position.Omitted.Discontinuities
 	s.groups = append(slices.Clip(s.groups), g)
+}
+
+// continueLastGroup gives the new group g what it inherits from the last group. previous is the last
+// segment before g, and segment is the first one of g.
+func (s *Stream) continueLastGroup(g *Group, previous, segment *media.Segment) {
+	last := s.groups[len(s.groups)-1]
+	// Players stay several target durations behind, so one late keyframe must not raise the
+	// target for the rest of the broadcast.
+	if slices.ContainsFunc(s.groups, func(g Group) bool { return g.Count > 1 }) {
+		g.Target = last.Target
+	}
+	// If the init's bytes are unchanged, keep its old name, and hide a discontinuity at which
+	// the video simply continues.
+	if maps.EqualFunc(previous.Init.Data, segment.Init.Data, bytes.Equal) {
+		g.InitEpoch, g.InitIndex = last.InitEpoch, last.InitIndex
+		g.Seamless = segment.Discontinuity && segment.Independent && IsSeamless(previous.Start+previous.Duration, segment.Start)
+	}
 }
 
 // adoptGroups copies a snapshot's groups, and keeps older groups that are still valid. It must be

@@ -80,9 +80,15 @@ func (sel *Selector) List(ctx context.Context) (all []Stream, err error) {
 			})
 		}
 	}
+	all = append(all, sel.missingBroadcasts()...)
+	return all, nil
+}
+
+// missingBroadcasts returns the streams that should always be on the air, but have no broadcast.
+func (sel *Selector) missingBroadcasts() (all []Stream) {
 	for id, config := range sel.configs {
 		// Only the leader checks for a missing broadcast, so that it is reported once. A stream
-		// that is live on this node was handled above.
+		// that is live on this node is checked like any other.
 		if !config.Always || config.Seconds == 0 || sel.Lives.IsLocal(id) || !sel.Cluster.Leads() {
 			continue
 		}
@@ -90,7 +96,7 @@ func (sel *Selector) List(ctx context.Context) (all []Stream, err error) {
 			all = append(all, Stream{ID: id, Threshold: time.Duration(config.Seconds) * time.Second})
 		}
 	}
-	return all, nil
+	return all
 }
 
 // refresh rereads the streams' settings if the replicated state has changed.

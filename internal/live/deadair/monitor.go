@@ -155,26 +155,34 @@ func (m *Monitor) diagnose(ctx context.Context, s Stream, st *streamState) Reaso
 		return st.reason // until the threshold is reached, keep any earlier finding
 	}
 	st.absentSince = time.Time{}
-	// The first sample is taken after one interval, when there is enough audio to measure.
-	if st.nextSample.IsZero() {
-		st.nextSample = now.Add(min(s.Threshold, maxSampleInterval))
-	}
-	if !now.Before(st.nextSample) {
-		st.nextSample = now.Add(min(s.Threshold, maxSampleInterval))
-		err := m.sample(ctx, s, st, now)
-		if err != nil && !st.failed && ctx.Err() == nil {
-			m.Log.Warn("cannot check stream for silence", "live", s.ID, "error", err)
-		}
-		st.failed = err != nil
-		if st.silentFor >= s.Threshold && m.OnSilence != nil {
-			m.OnSilence(ctx, s.ID, st.silentFor)
-		}
-	}
+	m.sampleIfDue(ctx, s, st, now)
 	// Only what has been measured counts: the audio may have returned since the last sample.
 	if st.silentFor >= s.Threshold {
 		return Silence
 	}
 	return ""
+}
+
+// sampleIfDue measures a stream's audio if its next sample is due, and calls OnSilence if it finds a
+// reportable silence.
+func (m *Monitor) sampleIfDue(ctx context.Context, s Stream, st *streamState, now time.Time) {
+	interval := min(s.Threshold, maxSampleInterval)
+	// The first sample is taken after one interval, when there is enough audio to measure.
+	if st.nextSample.IsZero() {
+		st.nextSample = now.Add(interval)
+	}
+	if now.Before(st.nextSample) {
+		return
+	}
+	st.nextSample = now.Add(interval)
+	err := m.sample(ctx, s, st, now)
+	if err != nil && !st.failed && ctx.Err() == nil {
+		m.Log.Warn("cannot check stream for silence", "live", s.ID, "error", err)
+	}
+	st.failed = err != nil
+	if st.silentFor >= s.Threshold && m.OnSilence != nil {
+		m.OnSilence(ctx, s.ID, st.silentFor)
+	}
 }
 
 // sample measures the newest segment. If that segment is silent, it measures all audio since the

@@ -36,11 +36,19 @@ func hasLoudMP3(s *media.Segment) bool {
 			if _, ok := track.Codec.(*codec.MP3); !ok {
 				return false
 			}
-			for sample := range c.Samples() {
-				if mpegaudio.PeakLowerBound(sample.Payload) > loudPeak {
-					return true
-				}
+			if hasLoudFrame(c) {
+				return true
 			}
+		}
+	}
+	return false
+}
+
+// hasLoudFrame reports whether a chunk of MP3 has a frame above loudPeak.
+func hasLoudFrame(c *media.Chunk) bool {
+	for sample := range c.Samples() {
+		if mpegaudio.PeakLowerBound(sample.Payload) > loudPeak {
+			return true
 		}
 	}
 	return false

@@ -90,31 +90,43 @@ func (s *Supervisor) observe(ctx context.Context, promise *Promise) (results []h
 		}
 		ingestNode := s.cluster.IngestNode(p.Stream)
 		for _, name := range slices.Sorted(maps.Keys(p.parts)) {
-			var r health.Result
 			job := jobs[jobID{stream: p.Stream, name: p.Name, part: name}]
-			switch {
-			case job != nil && !job.Status().Standby:
-				r = job.result(promise, s.media.HasMedia(p.Stream))
-			// The job runs only during a broadcast, and there is none.
-			case ingestNode == "" && p.placement != onAnyNode && p.placement != onNamedNode:
-				r = health.NotDue(string(p.Stream))
-			case ingestNode != s.cluster.Self():
+			r, ok := s.observePart(ctx, p, name, job, ingestNode)
+			if !ok {
 				continue
-			case p.awaitsReview(s.Unconfirmed(ctx), name): // the review has its own check
-				r = promise.Failed.Broken(string(p.Stream), "It waits for an administrator's review.")
-				r.Quiet = true
-			default:
-				r = health.Expected(string(p.Stream))
 			}
-			// A Quiet result raises no alert. Between broadcasts, a camera or a sound card may well
-			// be switched off. A failed source is left to the check of what it feeds; see
-			// Promise.Feeds.
-			isDegraded := promise.Degraded != nil && r.Reason == promise.Degraded.Code
-			r.Quiet = r.Quiet || ingestNode == "" || promise.Feeds && !isDegraded
+			r.Quiet = r.Quiet || promise.isQuiet(r, ingestNode != "")
 			results = append(results, r.For(name, p.parts[name].label))
 		}
 	}
 	return results
+}
+
+// observePart returns the result for one of a plan's jobs, or false if this node has nothing to report.
+// job is nil unless it exists on this node. ingestNode is "" if the stream has no broadcast.
+func (s *Supervisor) observePart(ctx context.Context, p plan, name string, job *Job, ingestNode string) (health.Result, bool) {
+	stream := string(p.Stream)
+	needsBroadcast := p.placement != onAnyNode && p.placement != onNamedNode
+	switch {
+	case job != nil && !job.Status().Standby:
+		return job.result(p.promise, s.media.HasMedia(p.Stream)), true
+	case ingestNode == "" && needsBroadcast:
+		return health.NotDue(stream), true
+	case ingestNode != s.cluster.Self():
+		return health.Result{}, false
+	case p.awaitsReview(s.Unconfirmed(ctx), name):
+		r := p.promise.Failed.Broken(stream, "It waits for an administrator's review.")
+		r.Quiet = true // the review has its own check
+		return r, true
+	}
+	return health.Expected(stream), true
+}
+
+// isQuiet reports whether a result should raise no alert. Between broadcasts, a camera or a sound card
+// may well be switched off. A failed source is left to the check of what it feeds; see Promise.Feeds.
+func (p *Promise) isQuiet(r health.Result, hasBroadcast bool) bool {
+	isDegraded := p.Degraded != nil && r.Reason == p.Degraded.Code
+	return !hasBroadcast || p.Feeds && !isDegraded
 }
 
 // result judges a job by its status and its deliveries.

@@ -190,19 +190,7 @@ func (s *Supervisor) awaitPeers(ctx context.Context, id jobID, j *Job, local boo
 	backoff := retry.Backoff{Min: 100 * time.Millisecond, Max: 2 * time.Second}
 	for ctx.Err() == nil {
 		owner := s.route(id).owner
-		// objects reports whether a peer's status forbids this node to start sending.
-		objects := func(peer string) bool {
-			all, _ := s.remoteStatus(ctx, peer, statusRequest{Stream: id.stream, Name: id.name})
-			status, exists := all[id.part]
-			if local {
-				// The gateway's job waits in this function for as long as the job is local, and
-				// so does not stand by. Only a peer that really sends counts.
-				return status.State == Running
-			}
-			// A peer that has the job must report that it stands by. The ingest node must do so
-			// even if it has not created the job yet, or did not answer.
-			return (exists || peer == owner) && !status.Standby
-		}
+		objects := func(peer string) bool { return s.peerObjects(ctx, id, peer, owner, local) }
 		switch peers := s.topology.OnlinePeers(); {
 		case owner == "":
 			j.Waiting()
@@ -218,6 +206,21 @@ func (s *Supervisor) awaitPeers(ctx context.Context, id jobID, j *Job, local boo
 	}
 }
 
+// peerObjects reports whether a peer's status forbids this node to start sending. owner is the ingest
+// node.
+func (s *Supervisor) peerObjects(ctx context.Context, id jobID, peer, owner string, local bool) bool {
+	all, _ := s.remoteStatus(ctx, peer, statusRequest{Stream: id.stream, Name: id.name})
+	status, exists := all[id.part]
+	if local {
+		// The gateway's job waits in awaitPeers for as long as the job is local, and so does not
+		// stand by. Only a peer that really sends counts.
+		return status.State == Running
+	}
+	// A peer that has the job must report that it stands by. The ingest node must do so even if it
+	// has not created the job yet, or did not answer.
+	return (exists || peer == owner) && !status.Standby
+}
+
 func waitUntil(ctx context.Context, done func() bool) {
 	for ctx.Err() == nil && !done() {
 		_ = retry.Sleep(ctx, reconcileInterval)
@@ -231,14 +234,7 @@ func (s *Supervisor) outboundStatus(ctx context.Context, p plan) []Status {
 	if r.owner == "" && !s.reaches(r.sender) {
 		r.sender = ""
 	}
-	all := s.statusOn(ctx, p, r.sender)
-	if r.owner != r.sender && s.reaches(r.owner) {
-		for i, status := range s.statusOn(ctx, p, r.owner) {
-			if !status.Standby {
-				all[i] = status
-			}
-		}
-	}
+	all := s.sendersStatus(ctx, p, r)
 	for i, status := range all {
 		// Without a broadcast, a job that is not sending is only waiting. During a broadcast, the
 		// reason "gateway" marks a job that this node could take over from its unreachable gateway.
@@ -246,6 +242,21 @@ func (s *Supervisor) outboundStatus(ctx context.Context, p plan) []Status {
 			all[i] = Status{Part: status.Part, State: Waiting}
 		} else if status.State == Offline && s.canTakeOver(r) {
 			all[i].Reason, all[i].Error = "gateway", "the node that sends this target is unreachable"
+		}
+	}
+	return all
+}
+
+// sendersStatus returns each job's status on the route's sender, or on the ingest node if the job does
+// not stand by there.
+func (s *Supervisor) sendersStatus(ctx context.Context, p plan, r route) []Status {
+	all := s.statusOn(ctx, p, r.sender)
+	if r.owner == r.sender || !s.reaches(r.owner) {
+		return all
+	}
+	for i, status := range s.statusOn(ctx, p, r.owner) {
+		if !status.Standby {
+			all[i] = status
 		}
 	}
 	return all

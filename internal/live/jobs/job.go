@@ -169,18 +169,25 @@ func (j *Job) retry(ctx context.Context, run func(context.Context, *Job) error, 
 			return
 		}
 		before := j.Status()
-		if err == nil || before.State == Running && time.Since(before.Since) >= stableAfter {
+		wasStable := before.State == Running && time.Since(before.Since) >= stableAfter
+		if err == nil || wasStable {
 			backoff.Reset()
 		}
 		if err == nil {
 			j.setStatus(Starting, nil)
 		} else {
-			j.setStatus(Retrying, err)
-			// A camera that is off for a week must not fill the log.
-			if after := j.Status(); before.State != Retrying || before.Reason != after.Reason {
-				log.Warn("stream job failed; retrying", "error", after.Error)
-			}
+			j.reportFailure(err, before, log)
 		}
 		_ = backoff.Wait(ctx)
+	}
+}
+
+// reportFailure sets the status after a failed attempt. before is the status until then. A failure that
+// repeats is not logged again, because a camera that is off for a week must not fill the log.
+func (j *Job) reportFailure(err error, before Status, log *slog.Logger) {
+	j.setStatus(Retrying, err)
+	after := j.Status()
+	if before.State != Retrying || before.Reason != after.Reason {
+		log.Warn("stream job failed; retrying", "error", after.Error)
 	}
 }

@@ -89,34 +89,46 @@ func (s *Supervisor) reassignments(plans []plan) (moves []reassignment) {
 				moves = append(moves, reassignment{Entry: p.Entry, targetNode: gateway})
 			}
 		}
-		// The rest of the loop moves an onAnyNode job whose node has been unavailable for
-		// failoverDelay.
-		available := reachable
-		if venue := s.venueOf(p); len(venue) > 0 {
-			available = slices.DeleteFunc(venue, func(id string) bool { return !slices.Contains(reachable, id) })
-		}
+		// An onAnyNode job moves if it has no node, or if that has been unavailable for failoverDelay.
+		available := s.allowedNodes(p, reachable)
 		if p.placement != onAnyNode || len(available) == 0 || slices.Contains(available, p.Node) {
 			continue
 		}
-		if p.Node != "" {
-			since, ok := previouslyUnavailable[p.Node]
-			if !ok {
-				since = time.Now()
-			}
-			s.unavailableSince[p.Node] = since
-			if time.Since(since) < failoverDelay {
-				continue
-			}
+		if p.Node != "" && s.trackUnavailable(p.Node, previouslyUnavailable) < failoverDelay {
+			continue
 		}
-		// Prefer the stream's ingest node. Otherwise choose an available node by hashing the
-		// stream's ID.
-		target := s.cluster.IngestNode(p.Stream)
-		if !slices.Contains(available, target) {
-			target = rendezvous.Rank(string(p.Stream), available)[0]
-		}
-		moves = append(moves, reassignment{p.Entry, target})
+		moves = append(moves, reassignment{Entry: p.Entry, targetNode: s.chooseNode(p, available)})
 	}
 	return moves
+}
+
+// allowedNodes returns those of the reachable nodes on which a plan's jobs may run.
+func (s *Supervisor) allowedNodes(p plan, reachable []string) []string {
+	venue := s.venueOf(p)
+	if len(venue) == 0 {
+		return reachable
+	}
+	return slices.DeleteFunc(venue, func(id string) bool { return !slices.Contains(reachable, id) })
+}
+
+// trackUnavailable notes that a node is unavailable, and returns for how long it has been. previous is
+// s.unavailableSince from the last round.
+func (s *Supervisor) trackUnavailable(node string, previous map[string]time.Time) time.Duration {
+	since, ok := previous[node]
+	if !ok {
+		since = time.Now()
+	}
+	s.unavailableSince[node] = since
+	return time.Since(since)
+}
+
+// chooseNode prefers the stream's ingest node. Otherwise it chooses an available node by hashing the
+// stream's ID.
+func (s *Supervisor) chooseNode(p plan, available []string) string {
+	if ingest := s.cluster.IngestNode(p.Stream); slices.Contains(available, ingest) {
+		return ingest
+	}
+	return rendezvous.Rank(string(p.Stream), available)[0]
 }
 
 // assign proposes the reassignments through Raft.

@@ -240,12 +240,17 @@ func (s *Supervisor) Run(ctx context.Context) error {
 
 func (s *Supervisor) decode(entries []streamconfig.Entry) (plans []plan) {
 	for _, e := range entries {
-		if decode := s.decoders[e.Name]; decode != nil {
-			if p, err := decode(e); err != nil {
-				s.log.Error("invalid stream setting", "stream", e.Stream, "error", err)
-			} else if len(p.parts) > 0 {
-				plans = append(plans, p)
-			}
+		decode := s.decoders[e.Name]
+		if decode == nil {
+			continue
+		}
+		p, err := decode(e)
+		if err != nil {
+			s.log.Error("invalid stream setting", "stream", e.Stream, "error", err)
+			continue
+		}
+		if len(p.parts) > 0 {
+			plans = append(plans, p)
 		}
 	}
 	return plans
@@ -254,35 +259,57 @@ func (s *Supervisor) decode(entries []streamconfig.Entry) (plans []plan) {
 // reconcile starts and stops jobs to match the plans. A job that replaces another starts only once
 // the old job has returned. reconcile reports whether there is anything left to supervise.
 func (s *Supervisor) reconcile(ctx context.Context, wg *sync.WaitGroup, now *snapshot) bool {
-	plans := now.plans
 	if s.cluster.Quorum() {
 		s.lastQuorum = time.Now()
 	}
-	type placed struct {
-		part
-		streamconfig.Entry
-	}
-	wanted := map[jobID]placed{}
-	isPlaced := map[jobID]bool{} // whether the job is placed on this or any other node
-	for _, p := range plans {
-		node := s.nodeOf(p)
-		// A job that the leader may reassign stops after quorumTimeout without quorum, because the
-		// majority may have started it on another node.
-		local := node == s.cluster.Self() && (!s.needsQuorum(p) || time.Since(s.lastQuorum) < quorumTimeout)
-		local = local && !s.isDormant(ctx, p)
-		for name, part := range p.parts {
-			id := jobID{p.Stream, p.Name, name}
-			isPlaced[id] = node != ""
-			if local && !p.awaitsReview(now.waiting, name) {
-				wanted[id] = placed{part, p.Entry}
-			}
-		}
-	}
+	wanted, isPlaced := s.placeJobs(ctx, now)
 
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	s.plans = plans
+	s.plans = now.plans
 	s.pruneRoutes()
+	s.stopUnwanted(wanted, isPlaced)
+	for id, w := range wanted {
+		if s.jobs[id] == nil {
+			s.startJob(ctx, wg, id, w)
+		}
+	}
+	return len(now.plans)+len(s.jobs) > 0
+}
+
+// wantedJob is a job that should run on this node.
+type wantedJob struct {
+	part
+	streamconfig.Entry
+}
+
+// placeJobs returns the jobs that should run on this node, and whether each job is placed on this or
+// any other node.
+func (s *Supervisor) placeJobs(ctx context.Context, now *snapshot) (wanted map[jobID]wantedJob, isPlaced map[jobID]bool) {
+	wanted, isPlaced = map[jobID]wantedJob{}, map[jobID]bool{}
+	for _, p := range now.plans {
+		node := s.nodeOf(p)
+		runsHere := node == s.cluster.Self() && !s.lacksQuorum(p) && !s.isDormant(ctx, p)
+		for name, part := range p.parts {
+			id := jobID{p.Stream, p.Name, name}
+			isPlaced[id] = node != ""
+			if runsHere && !p.awaitsReview(now.waiting, name) {
+				wanted[id] = wantedJob{part, p.Entry}
+			}
+		}
+	}
+	return wanted, isPlaced
+}
+
+// lacksQuorum reports whether a plan's jobs must stop for lack of quorum. A job that the leader may
+// reassign stops after quorumTimeout, because the majority may have started it on another node.
+func (s *Supervisor) lacksQuorum(p plan) bool {
+	return s.needsQuorum(p) && time.Since(s.lastQuorum) >= quorumTimeout
+}
+
+// stopUnwanted cancels the jobs that should not run here, and forgets those that have returned. The
+// caller must hold s.mu.
+func (s *Supervisor) stopUnwanted(wanted map[jobID]wantedJob, isPlaced map[jobID]bool) {
 	for id, j := range s.jobs {
 		if !isPlaced[id] {
 			j.cancel(ErrFinished)
@@ -295,29 +322,34 @@ func (s *Supervisor) reconcile(ctx context.Context, wg *sync.WaitGroup, now *sna
 		default:
 		}
 	}
-	for id, w := range wanted {
-		if s.jobs[id] != nil {
-			continue
-		}
-		ctx, cancel := context.WithCancelCause(ctx)
-		j := &Job{
-			Stream: id.stream, Key: w.Key, Admin: w.Admin, version: w.version, cancel: cancel, done: make(chan struct{}),
-			supervisor: s, id: id, status: Status{Part: id.part, State: Starting, Since: time.Now()},
-		}
-		s.jobs[id] = j
-		wg.Go(func() {
-			defer close(j.done)
-			defer cancel(nil)
-			log := s.log.With("job", id.name, "stream", id.stream, "part", id.part)
-			work := func(ctx context.Context) { j.retry(ctx, w.run, log) }
-			if w.isLocal != nil {
-				s.runOutbound(ctx, id, j, w.isLocal, work)
-			} else {
-				work(ctx)
-			}
-		})
+}
+
+// startJob runs a job on a goroutine of wg. The caller must hold s.mu.
+func (s *Supervisor) startJob(ctx context.Context, wg *sync.WaitGroup, id jobID, w wantedJob) {
+	ctx, cancel := context.WithCancelCause(ctx)
+	j := &Job{
+		Stream:     id.stream,
+		Key:        w.Key,
+		Admin:      w.Admin,
+		version:    w.version,
+		cancel:     cancel,
+		done:       make(chan struct{}),
+		supervisor: s,
+		id:         id,
+		status:     Status{Part: id.part, State: Starting, Since: time.Now()},
 	}
-	return len(plans)+len(s.jobs) > 0
+	s.jobs[id] = j
+	wg.Go(func() {
+		defer close(j.done)
+		defer cancel(nil)
+		log := s.log.With("job", id.name, "stream", id.stream, "part", id.part)
+		work := func(ctx context.Context) { j.retry(ctx, w.run, log) }
+		if w.isLocal != nil {
+			s.runOutbound(ctx, id, j, w.isLocal, work)
+		} else {
+			work(ctx)
+		}
+	})
 }
 
 // Removed reports whether a stream is known to have no setting of this name. A source that is
