@@ -51,23 +51,17 @@ func (c Cluster) Validate() error {
 	default:
 		errs = append(errs, fmt.Errorf("timing is %q: must be lan, wifi or wan", truncate(c.Timing)))
 	}
-	// The rtmp address and the advertised addresses follow the same rule.
-	for _, a := range append([]string{c.RTMP}, c.Advertise...) {
-		if a == "" {
-			continue
-		}
-		if !isDialable(a) {
-			key := "advertise contains"
-			if a == c.RTMP {
-				key = "rtmp is"
-			}
-			errs = append(errs, fmt.Errorf("%s %q: must be host:port", key, truncate(a)))
-		}
-	}
+	errs = append(errs, c.addressErrors()...)
 	if c.URL != "" && !isNodeURL(c.URL) {
 		errs = append(errs, fmt.Errorf("url is %q: must be an http or https URL without a path, such as https://node1.example.org",
 			truncate(c.URL)))
 	}
+	errs = append(errs, c.virtualIPErrors()...)
+	return errors.Join(errs...)
+}
+
+// virtualIPErrors checks the floating IP and its name.
+func (c Cluster) virtualIPErrors() (errs []error) {
 	if _, err := listen.ParseFloatingIP(c.VirtualIP); c.VirtualIP != "" && err != nil {
 		errs = append(errs, fmt.Errorf("virtual_ip is %q: %w", truncate(c.VirtualIP), err))
 	}
@@ -80,7 +74,22 @@ func (c Cluster) Validate() error {
 	case c.VirtualIP == "" && c.VirtualName != "":
 		errs = append(errs, errors.New("virtual_name requires cluster.virtual_ip"))
 	}
-	return errors.Join(errs...)
+	return errs
+}
+
+// addressErrors checks the rtmp address and the advertised addresses, which follow the same rule.
+func (c Cluster) addressErrors() (errs []error) {
+	for _, a := range append([]string{c.RTMP}, c.Advertise...) {
+		if a == "" || isDialable(a) {
+			continue
+		}
+		key := "advertise contains"
+		if a == c.RTMP {
+			key = "rtmp is"
+		}
+		errs = append(errs, fmt.Errorf("%s %q: must be host:port", key, truncate(a)))
+	}
+	return errs
 }
 
 // parseHostPort splits an address of the form host:port or :port. The port must be a number.

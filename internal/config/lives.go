@@ -52,6 +52,7 @@ func (c *Config) AssignStreamIDs(namespace uuid.UUID) {
 
 // checkLives reports each error in lives with its key path.
 func checkLives(lives []Live, report func(key, format string, args ...any)) {
+	// These hold the index of the first entry that uses each value.
 	names, keys, ids := map[string]int{}, map[Secret]int{}, map[media.LiveID]int{}
 	for i, l := range lives {
 		keyPath := func(field string) string { return fmt.Sprintf("lives[%d].%s", i, field) }

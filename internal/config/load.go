@@ -50,15 +50,9 @@ func Load(args, environ []string) (c *Config, rest []string, err error) {
 		}
 	}
 	if hasFile {
-		if file, err = ld.expandPath(configFlag, file); err != nil {
-			return nil, nil, fmt.Errorf("read configuration: %w", err)
-		}
-		text, err := readFile(file)
-		if err != nil {
+		if err := ld.applyFile(file, c); err != nil {
 			return nil, nil, err
 		}
-		c.file = file
-		ld.parseFile(text, filepath.Base(file), c)
 	}
 	ld.applyEnv(env, byEnv)
 	for _, f := range flags {
@@ -79,6 +73,22 @@ func Load(args, environ []string) (c *Config, rest []string, err error) {
 	c.warnings, c.installed = ld.warnings, ld.installed
 	c.dropDefaultPort()
 	return c, rest, nil
+}
+
+// applyFile reads a YAML file into c. It returns an error only if the file cannot be read. Mistakes in
+// the file become ld.problems.
+func (ld *loader) applyFile(name string, c *Config) error {
+	path, err := ld.expandPath(configFlag, name)
+	if err != nil {
+		return fmt.Errorf("read configuration: %w", err)
+	}
+	text, err := readFile(path)
+	if err != nil {
+		return err
+	}
+	c.file = path
+	ld.parseFile(text, filepath.Base(path), c)
+	return nil
 }
 
 // defaultData returns the default data directory: a system directory for root, and the user's data

@@ -37,15 +37,7 @@ func (c *Config) check(knownProblems Problems) (found Problems) {
 	if n := c.Listen.MaxConnections; n < 1 || n > 1_000_000 {
 		report("listen.max_connections", "is %d: must be between 1 and 1000000", n)
 	}
-	if c.HTTPS != "" && !c.TLS.Enabled() {
-		report("https", "is %q, but no certificate is configured: set tls.acme, tls.local_ca, or both tls.cert and tls.key", c.HTTPS)
-	}
-	if c.HTTPS == "" && c.TLS.Enabled() {
-		report("https", "is required when tls is configured: set a listen address, such as :8443")
-	}
-	if c.HTTP3 && c.HTTPS == "" {
-		report("http3", "requires https: set https to a listen address, such as :8443, and configure a certificate")
-	}
+	c.checkHTTPS(report)
 	if u, err := url.Parse(c.PublicURL); err == nil && u.User != nil {
 		report("public_url", "must not contain a username or password")
 	} else if c.PublicURL != "" && !isPublicURL(c.PublicURL) {
@@ -55,8 +47,12 @@ func (c *Config) check(knownProblems Problems) (found Problems) {
 		report("root_password", "has %d characters: must have at least %d", n, minPasswordLength)
 	}
 	checkLives(c.Lives, report)
+	c.checkSections(report)
+	return found
+}
 
-	// Each section that has a Validate method checks its own keys.
+// checkSections lets each section that has a Validate method check its own keys.
+func (c *Config) checkSections(report func(key, format string, args ...any)) {
 	for _, f := range fields(reflect.ValueOf(c).Elem()) {
 		v, ok := f.value.Interface().(interface{ Validate() error })
 		if !ok {
@@ -67,7 +63,19 @@ func (c *Config) check(knownProblems Problems) (found Problems) {
 			report(key, "%s", text)
 		}
 	}
-	return found
+}
+
+// checkHTTPS reports a setting for HTTPS or HTTP/3 that lacks the others that it needs.
+func (c *Config) checkHTTPS(report func(key, format string, args ...any)) {
+	if c.HTTPS != "" && !c.TLS.Enabled() {
+		report("https", "is %q, but no certificate is configured: set tls.acme, tls.local_ca, or both tls.cert and tls.key", c.HTTPS)
+	}
+	if c.HTTPS == "" && c.TLS.Enabled() {
+		report("https", "is required when tls is configured: set a listen address, such as :8443")
+	}
+	if c.HTTP3 && c.HTTPS == "" {
+		report("http3", "requires https: set https to a listen address, such as :8443, and configure a certificate")
+	}
 }
 
 // isPublicURL reports whether text is an HTTP or HTTPS URL with a valid host and no path or query.

@@ -91,11 +91,15 @@ func (ld *loader) set(n *yaml.Node, v reflect.Value, path string, source func(li
 	switch {
 	case isSection(v.Type()):
 		ld.setSection(n, v, path, source)
-		return
 	case v.Kind() == reflect.Slice:
 		ld.setList(n, v, path, source)
-		return
+	default:
+		ld.setSingleValue(n, v, path, source)
 	}
+}
+
+// setSingleValue is like set for a field that is neither a section nor a list.
+func (ld *loader) setSingleValue(n *yaml.Node, v reflect.Value, path string, source func(line int) string) {
 	ld.origins[path] = source(n.Line)
 	// The installer marks the lines that it writes with a trailing comment. Remember such a mark,
 	// because the admin pages may override those keys.
@@ -143,13 +147,7 @@ func (ld *loader) setSection(n *yaml.Node, v reflect.Value, path string, source 
 	if path != "" {
 		prefix += "."
 	}
-	candidates := fields(v)
-	// Also accept dotted keys such as "log.level" in place of nested sections.
-	for _, k := range keys(v, "") {
-		if strings.Contains(k.path, ".") {
-			candidates = append(candidates, field{k.path, k.value})
-		}
-	}
+	candidates := acceptedFields(v)
 	// A mapping's Content alternates between keys and values.
 	for i := 0; i+1 < len(n.Content); i += 2 {
 		name, value := n.Content[i], n.Content[i+1]
@@ -171,6 +169,18 @@ func (ld *loader) setSection(n *yaml.Node, v reflect.Value, path string, source 
 			ld.set(value, target, prefix+name.Value, source)
 		}
 	}
+}
+
+// acceptedFields returns a section's fields, and the dotted keys such as "log.level" that may be used
+// in place of its nested sections.
+func acceptedFields(section reflect.Value) []field {
+	all := fields(section)
+	for _, k := range keys(section, "") {
+		if strings.Contains(k.path, ".") {
+			all = append(all, field{k.path, k.value})
+		}
+	}
+	return all
 }
 
 // suggestKey suggests a key for an unknown word. It tries the section's keys and then all keys,
@@ -206,7 +216,8 @@ func (ld *loader) setList(n *yaml.Node, v reflect.Value, path string, source fun
 // accepts units, such as 12MiB. Any other integer key, except a duration, accepts only whole
 // numbers.
 func setScalar(n *yaml.Node, v reflect.Value, path string) error {
-	if v.CanInt() && v.Type() != reflect.TypeFor[time.Duration]() && isBytes(path) {
+	isDuration := v.Type() == reflect.TypeFor[time.Duration]()
+	if v.CanInt() && !isDuration && isBytes(path) {
 		size, err := parseSize(n.Value)
 		if err != nil {
 			return fmt.Errorf("not a size: %q", n.Value)
@@ -217,7 +228,8 @@ func setScalar(n *yaml.Node, v reflect.Value, path string) error {
 		v.SetInt(size)
 		return nil
 	}
-	if t := n.ShortTag(); (v.CanInt() || v.CanUint()) && v.Type() != reflect.TypeFor[time.Duration]() && t != "!!int" {
+	isInteger := (v.CanInt() || v.CanUint()) && !isDuration
+	if isInteger && n.ShortTag() != "!!int" {
 		return fmt.Errorf("not a whole number: %q", n.Value) // the decoder would truncate 1.5 to 1
 	}
 	// Decode into a temporary, because a failed decode can leave a partial value.

@@ -18,23 +18,7 @@ func (d *demo) nodeConfig(dir string, index int) (*config.Config, error) {
 	if !cfg.IsSet("storage.reserve_percent") {
 		cfg.Storage.ReservePercent = 0 // a nearly full laptop could otherwise record nothing
 	}
-
-	// The demo turns on these protocols, which are off by default. Only the first node may use a
-	// configured port, because all nodes share one machine.
-	optional := map[string]*string{
-		"rtsp":         &cfg.RTSP,
-		"webtransport": &cfg.WebTransport,
-		"icecast":      &cfg.Icecast,
-		"srt":          &cfg.SRT,
-		"webrtc":       &cfg.WebRTC,
-	}
-	for key, address := range optional {
-		if !cfg.IsSet(key) {
-			*address = anyPort(cfg.HTTP)
-		} else if index > 0 {
-			*address = anyPort(*address)
-		}
-	}
+	enableOptionalProtocols(cfg, index)
 	if d.opts.Nodes > 1 && !cfg.IsSet("cluster.listen") {
 		cfg.Cluster.Listen = anyPort(cfg.HTTP)
 	}
@@ -50,19 +34,43 @@ func (d *demo) nodeConfig(dir string, index int) (*config.Config, error) {
 		cfg.Cluster.RTMP = ""
 	}
 	if d.opts.Nodes > 1 {
-		if index > 0 || !cfg.IsSet("cluster.name") {
-			cfg.Cluster.Name = fmt.Sprintf("server-%d", index+1)
-		}
-		if !cfg.IsSet("recordings.copies") {
-			// The visitor can stop any minority of the nodes. Store each recording on a majority,
-			// so that at least one copy stays available.
-			cfg.Recordings.Copies = d.opts.Nodes/2 + 1
-		}
-		if err := advertise(&cfg.Cluster); err != nil {
+		if err := d.configureCluster(cfg, index); err != nil {
 			return nil, err
 		}
 	}
 	return cfg, cfg.Validate()
+}
+
+// configureCluster sets what a node needs as one of several.
+func (d *demo) configureCluster(cfg *config.Config, index int) error {
+	if index > 0 || !cfg.IsSet("cluster.name") {
+		cfg.Cluster.Name = fmt.Sprintf("server-%d", index+1)
+	}
+	if !cfg.IsSet("recordings.copies") {
+		// The visitor can stop any minority of the nodes. Store each recording on a majority,
+		// so that at least one copy stays available.
+		cfg.Recordings.Copies = d.opts.Nodes/2 + 1
+	}
+	return advertise(&cfg.Cluster)
+}
+
+// enableOptionalProtocols turns on the protocols that are off by default. Only the first node may use a
+// configured port, because all nodes share one machine.
+func enableOptionalProtocols(cfg *config.Config, index int) {
+	optional := map[string]*string{
+		"rtsp":         &cfg.RTSP,
+		"webtransport": &cfg.WebTransport,
+		"icecast":      &cfg.Icecast,
+		"srt":          &cfg.SRT,
+		"webrtc":       &cfg.WebRTC,
+	}
+	for key, address := range optional {
+		if !cfg.IsSet(key) {
+			*address = anyPort(cfg.HTTP)
+		} else if index > 0 {
+			*address = anyPort(*address)
+		}
+	}
 }
 
 // anyPort replaces the port of a listener's address with 0. A listener that is off stays off.
