@@ -152,31 +152,34 @@ func scanRecording(s scanner) (r Recording, err error) {
 
 // Video returns the video with an ID, UUID, short UUID or alias, or ErrNotFound.
 func (c *Catalog) Video(ctx context.Context, ref string) (Video, error) {
-	return readCached(ctx, c, c.videos, ref, func(q state.Querier) (Video, error) {
-		// Try each form of reference in turn. An alias can look like an ID or a short UUID, so
-		// "not found" for those forms falls through to the next one.
-		if len(ref) == 36 {
-			if u, err := uuid.Parse(ref); err == nil {
-				return videoByUUID(ctx, q, u.String())
-			}
+	return readCached(ctx, c, c.videos, ref, func(q state.Querier) (Video, error) { return videoByAnyRef(ctx, q, ref) })
+}
+
+// videoByAnyRef tries each form of reference in turn. An alias can look like an ID or a short UUID, so
+// "not found" for those forms falls through to the next one.
+func videoByAnyRef(ctx context.Context, q state.Querier, ref string) (Video, error) {
+	const uuidLength = 36 // with hyphens
+	if len(ref) == uuidLength {
+		if u, err := uuid.Parse(ref); err == nil {
+			return videoByUUID(ctx, q, u.String())
 		}
-		// Accept only the canonical spelling of an ID. Otherwise "+5" would bypass a caller that
-		// restricts access by numeric ID.
-		if id, err := strconv.ParseInt(ref, 10, 64); err == nil && strconv.FormatInt(id, 10) == ref {
-			if v, err := videoBy(ctx, q, `v.id = ?`, id); !isNotFound(err) {
-				return v, err
-			}
+	}
+	// Accept only the canonical spelling of an ID. Otherwise "+5" would bypass a caller that
+	// restricts access by numeric ID.
+	if id, err := strconv.ParseInt(ref, 10, 64); err == nil && strconv.FormatInt(id, 10) == ref {
+		if v, err := videoBy(ctx, q, `v.id = ?`, id); !isNotFound(err) {
+			return v, err
 		}
-		if u, err := ParseShortUUID(ref); err == nil {
-			if v, err := videoByUUID(ctx, q, u); !isNotFound(err) {
-				return v, err
-			}
+	}
+	if u, err := ParseShortUUID(ref); err == nil {
+		if v, err := videoByUUID(ctx, q, u); !isNotFound(err) {
+			return v, err
 		}
-		if ref == "" {
-			return Video{}, ErrNotFound
-		}
-		return videoBy(ctx, q, `v.alias = ? AND v.alias <> ''`, ref)
-	})
+	}
+	if ref == "" {
+		return Video{}, ErrNotFound
+	}
+	return videoBy(ctx, q, `v.alias = ? AND v.alias <> ''`, ref)
 }
 
 // PasswordHashes returns the hashes of a video's passwords. An unknown video is not an error.

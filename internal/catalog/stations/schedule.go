@@ -156,26 +156,32 @@ func (s *Schedule) MusicAt(t time.Time) *Airing {
 // exactly at the start of the range is excluded. A show splits the airing that it overrides. s may
 // be nil.
 func (s *Schedule) Between(from, to time.Time) (airings []Airing) {
-	add := func(a Airing) {
-		if a.overlaps(from, to) {
-			airings = append(airings, a)
-		}
-	}
-	for _, a := range s.occurrences(from, to) {
-		if !a.Show {
-			for _, show := range s.occurrences(a.Start, a.End) {
-				// Add the piece of a before the show, and continue after the show. Skip a show that
-				// ends before the remaining piece starts: in the past, one show may lie within another.
-				if show.Show && show.End.After(a.Start) {
-					add(Airing{Slot: a.Slot, Start: a.Start, End: show.Start})
-					a.Start = show.End
-				}
+	for _, whole := range s.occurrences(from, to) {
+		for _, piece := range s.splitAtShows(whole) {
+			if piece.overlaps(from, to) {
+				airings = append(airings, piece)
 			}
 		}
-		add(a)
 	}
 	slices.SortFunc(airings, byStart)
 	return airings
+}
+
+// splitAtShows returns the pieces of an airing that no show overrides. A piece may have no length, or
+// end before it starts.
+func (s *Schedule) splitAtShows(a Airing) (pieces []Airing) {
+	if a.Show {
+		return []Airing{a}
+	}
+	for _, show := range s.occurrences(a.Start, a.End) {
+		// Add the piece of a before the show, and continue after the show. Skip a show that ends
+		// before the remaining piece starts: in the past, one show may lie within another.
+		if show.Show && show.End.After(a.Start) {
+			pieces = append(pieces, Airing{Slot: a.Slot, Start: a.Start, End: show.Start})
+			a.Start = show.End
+		}
+	}
+	return append(pieces, a)
 }
 
 func byStart(a, b Airing) int { return a.Start.Compare(b.Start) }

@@ -66,27 +66,36 @@ func (r Registry) Write(ctx context.Context, w io.Writer, q state.Querier, previ
 func (r Registry) Apply(ctx context.Context, reader state.Reader, newer Lines, log *slog.Logger) (err error) {
 	for _, k := range r {
 		name := k.About().Name
-		var steps []step
-		readErr := reader.Read(ctx, func(q state.Querier) error {
-			return Registry{k}.eachKind(ctx, q, func(k Kind) (err error) {
-				steps, err = k.plan(ctx, q, newer[name])
-				return err
-			})
-		})
+		steps, readErr := planSteps(ctx, reader, k, newer[name])
 		err = errors.Join(err, readErr)
-		var firstErr error
-		for _, run := range steps {
-			stepErr := catalog.IgnoreNotFound(run(ctx))
-			if state.IsRefusal(stepErr) && !errors.Is(stepErr, state.ErrNotYet) {
-				// A retry would be refused again, so the refusal is only logged.
-				log.Error("failed to repeat a withdrawal", "kind", name, "error", stepErr)
-			} else if stepErr != nil && firstErr == nil {
-				firstErr = fmt.Errorf("withdraw %s: %w", name, stepErr)
-			}
-		}
-		err = errors.Join(err, firstErr)
+		err = errors.Join(err, runSteps(ctx, steps, name, log))
 	}
 	return err
+}
+
+// planSteps returns a kind's steps for a newer state's lines, or none if its table does not exist.
+func planSteps(ctx context.Context, reader state.Reader, k Kind, newer []json.RawMessage) (steps []step, err error) {
+	err = reader.Read(ctx, func(q state.Querier) error {
+		return Registry{k}.eachKind(ctx, q, func(k Kind) (err error) {
+			steps, err = k.plan(ctx, q, newer)
+			return err
+		})
+	})
+	return steps, err
+}
+
+// runSteps runs all steps of the named kind, and returns the first error that is worth a retry.
+func runSteps(ctx context.Context, steps []step, name string, log *slog.Logger) (firstErr error) {
+	for _, run := range steps {
+		err := catalog.IgnoreNotFound(run(ctx))
+		if state.IsRefusal(err) && !errors.Is(err, state.ErrNotYet) {
+			// A retry would be refused again, so the refusal is only logged.
+			log.Error("failed to repeat a withdrawal", "kind", name, "error", err)
+		} else if err != nil && firstErr == nil {
+			firstErr = fmt.Errorf("withdraw %s: %w", name, err)
+		}
+	}
+	return firstErr
 }
 
 // eachKind visits the kinds whose tables exist.
