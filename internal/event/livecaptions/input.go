@@ -162,7 +162,7 @@ func (s *Service) accept(p post) receipt {
 }
 
 // remember notes an accepted post's sequence number. Unless its text came from the video, it also keeps
-// the post for isRedundant, and drops the oldest one beyond maxRecent.
+// the post for isRedundant and recentPosts, and drops the oldest one beyond maxRecent.
 func (in *input) remember(p post, late lateness) {
 	if !p.embedded {
 		in.recent = append(in.recent[max(0, len(in.recent)+1-maxRecent):], acceptedPost{
