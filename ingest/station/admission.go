@@ -67,40 +67,17 @@ func (s *Service) admit(ctx context.Context, r broadcast.Request, open ingest.Op
 	}
 	airing, block := stream.Schedule.At(s.opts.Now()), st.refusals.renew(name)
 	show := airing.EpisodeName()
-	switch block.Reason {
-	case reasonSilent: // accept the connection, but keep it off the air until it sends sound
+	if block.Reason == reasonSilent { // accept the connection, but keep it off the air until it sends sound
 		return s.audition(ctx, st, name, r, open), nil
-	case reasonDisconnected, reasonOverrun:
-		// The stream key may be a permanent link to a studio, which must return after the show.
-		returnsAfterShow := name == "" && block.Reason == reasonOverrun
-		mayReturn := presents(airing, name) || returnsAfterShow
-		// The block holds during the show in which it began. In another, some sources may return.
-		if block.show == show || !mayReturn {
-			return nil, errBlocked
-		}
 	}
-
+	source := candidate{name: name, airing: airing, block: block, newestWins: live.NewestWins}
+	if source.isBlocked() {
+		return nil, errBlocked
+	}
 	current, _ := s.opts.Broadcasts.Inspect(ctx, id)
-	// contested means that another source is on the air. If the new source is accepted, the other
-	// one is blocked with outcome as the reason.
-	contested, outcome := isLive(sourceOf(&current)) && current.SourceName != name, reasonReplaced
-	switch {
-	case !isLive(sourceOf(&current)): // no presenter or encoder is on the air
-	// A presenter of the current show replaces anyone who is not.
-	case presents(airing, name) && !presents(airing, current.SourceName):
-		r.Replace, outcome = true, reasonOverrun
-	case s.isSilent(ctx, &current):
-		r.Replace, outcome = true, reasonSilent
-	case presents(airing, current.SourceName) && !presents(airing, name):
-		st.refusals.add(refusal{Name: name, At: s.opts.Now(), Reason: reasonReserved}, show)
-		return nil, errReserved
-	case contested && block.Reason == reasonReplaced:
-		// This source was itself replaced, and must not take the air back by reconnecting.
-		return nil, broadcast.ErrKeyInUse
-	case !contested && live.NewestWins:
-		// Two encoders may share this password. After one has replaced the other, only a stalled
-		// connection is replaced.
-		contested, r.Yield = true, block.Reason == reasonReplaced
+	outcome, err := s.resolveConflict(ctx, st, source, &current, &r)
+	if err != nil {
+		return nil, err
 	}
 	session, err := open(ctx, r)
 	if errors.Is(err, broadcast.ErrKeyInUse) && !r.Yield {
@@ -110,8 +87,8 @@ func (s *Service) admit(ctx context.Context, r broadcast.Request, open ingest.Op
 		return nil, err
 	}
 	st.refusals.unblock(name)
-	if contested {
-		s.block(ctx, id, current.SourceName, outcome)
+	if outcome.blocksCurrent {
+		s.block(ctx, id, current.SourceName, outcome.reason)
 	}
 	st.show = show
 	select {
@@ -119,6 +96,72 @@ func (s *Service) admit(ctx context.Context, r broadcast.Request, open ingest.Op
 	default:
 	}
 	return session, nil
+}
+
+// candidate is a source that asks to go on the air.
+type candidate struct {
+	name       string           // the presenter's; "" for the stream key
+	airing     *stations.Airing // the current one, or nil
+	block      refusalEntry     // zero unless the source is blocked
+	newestWins bool             // a new connection replaces an older one with the same password
+}
+
+// isBlocked reports whether a source must stay off the air after it was disconnected or overran.
+func (c candidate) isBlocked() bool {
+	if c.block.Reason != reasonDisconnected && c.block.Reason != reasonOverrun {
+		return false
+	}
+	// The stream key may be a permanent link to a studio, which must return after the show.
+	returnsAfterShow := c.name == "" && c.block.Reason == reasonOverrun
+	mayReturn := presents(c.airing, c.name) || returnsAfterShow
+	// The block holds during the show in which it began. In another, some sources may return.
+	return c.block.show == c.airing.EpisodeName() || !mayReturn
+}
+
+// takeover says what happens to the source on the air if a candidate's session opens.
+type takeover struct {
+	blocksCurrent bool
+	reason        string // of that block
+}
+
+// resolveConflict decides between a candidate and the source that is on the air, if there is one.
+// It returns an error if the candidate loses. Otherwise it may set r.Replace or r.Yield, and opening
+// the session makes the final decision.
+func (s *Service) resolveConflict(
+	ctx context.Context,
+	st *streamState,
+	c candidate,
+	current *broadcast.Status,
+	r *broadcast.Request,
+) (takeover, error) {
+	if !isLive(sourceOf(current)) {
+		return takeover{}, nil
+	}
+	isOtherSource := current.SourceName != c.name
+	candidatePresents := presents(c.airing, c.name)
+	currentPresents := presents(c.airing, current.SourceName)
+	wasReplaced := c.block.Reason == reasonReplaced
+	switch {
+	case candidatePresents && !currentPresents:
+		// A presenter of the current show replaces anyone who is not.
+		r.Replace = true
+		return takeover{blocksCurrent: isOtherSource, reason: reasonOverrun}, nil
+	case s.isSilent(ctx, current):
+		r.Replace = true
+		return takeover{blocksCurrent: isOtherSource, reason: reasonSilent}, nil
+	case currentPresents && !candidatePresents:
+		st.refusals.add(refusal{Name: c.name, At: s.opts.Now(), Reason: reasonReserved}, c.airing.EpisodeName())
+		return takeover{}, errReserved
+	case isOtherSource && wasReplaced:
+		// This source was itself replaced, and must not take the air back by reconnecting.
+		return takeover{}, broadcast.ErrKeyInUse
+	case !isOtherSource && c.newestWins:
+		// Two encoders may share this password. After one has replaced the other, only a stalled
+		// connection is replaced.
+		r.Yield = wasReplaced
+		return takeover{blocksCurrent: true, reason: reasonReplaced}, nil
+	}
+	return takeover{blocksCurrent: isOtherSource, reason: reasonReplaced}, nil
 }
 
 // presents reports whether an airing, which may be nil, names a presenter.

@@ -174,17 +174,8 @@ func (s *Service) choosePlaylists(ctx context.Context, r api.SettingRequest, sch
 		}
 		const noVideo = ""
 		choice, err := s.opts.Fallback.Player.Library.ChooseForStation(ctx, r.Video, r.User.ID, noVideo, *playlist, includePrivate)
-		switch {
-		case errors.Is(err, fallback.ErrNotFound):
-			return api.Invalid(field, "must be on this instance, and be public or belong to the stream's owner")
-		case errors.Is(err, fallback.ErrNothingToPlay):
-			return api.Invalid(field, fmt.Sprintf("of %s is empty, or none of its videos is ready", name))
-		case errors.Is(err, fallback.ErrConsent):
-			return api.Invalid("includePrivate", fmt.Sprintf("must be set, because the videos of %s are not public", name))
-		case errors.Is(err, fallback.ErrNotOwner):
-			return api.Invalid("includePrivate", "can be set only by the owner of the videos")
-		case err != nil:
-			return err
+		if err != nil {
+			return playlistError(err, field, name)
 		}
 		if choice.Consent != nil {
 			addConsent(schedule, choice.Consent)
@@ -203,6 +194,22 @@ func (s *Service) choosePlaylists(ctx context.Context, r api.SettingRequest, sch
 		}
 	}
 	return choose(&schedule.Jingles.Playlist, "jingles.playlist", "the jingles")
+}
+
+// playlistError converts the reason why a playlist cannot be chosen into an error about a field of
+// the request. The name says what the playlist is for: a slot, or the jingles.
+func playlistError(err error, field, name string) error {
+	switch {
+	case errors.Is(err, fallback.ErrNotFound):
+		return api.Invalid(field, "must be on this instance, and be public or belong to the stream's owner")
+	case errors.Is(err, fallback.ErrNothingToPlay):
+		return api.Invalid(field, fmt.Sprintf("of %s is empty, or none of its videos is ready", name))
+	case errors.Is(err, fallback.ErrConsent):
+		return api.Invalid("includePrivate", fmt.Sprintf("must be set, because the videos of %s are not public", name))
+	case errors.Is(err, fallback.ErrNotOwner):
+		return api.Invalid("includePrivate", "can be set only by the owner of the videos")
+	}
+	return err
 }
 
 // addConsent merges the consent for one playlist into the schedule's consent.

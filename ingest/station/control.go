@@ -91,6 +91,7 @@ func (s *Service) callAll(ctx context.Context, r request) []response {
 	return replies
 }
 
+// handle carries out a request on this node.
 func (s *Service) handle(ctx context.Context, r request) (reply response, err error) {
 	id, st := r.Stream, s.state(r.Stream)
 	switch r.Op {
@@ -109,26 +110,41 @@ func (s *Service) handle(ctx context.Context, r request) (reply response, err er
 	case opTracks:
 		return s.listTracks(ctx, id, st.deck)
 	case opSkip:
-		_, playing := st.deck.State()
-		reply.Done = playing != nil && !playing.Relay
-		// If the named track has ended by now, the request succeeds without skipping its successor.
-		if reply.Done && (r.Video == "" || r.Video == playing.Track.UUID) {
-			st.deck.Skip(playing)
-		}
+		reply.Done = skipPlaying(st, r.Video)
 	case opEnqueue, opDequeue:
-		if err := st.deck.Refresh(ctx); err != nil {
-			return reply, err
-		}
-		st.deck.Update(func(h *rotation.History) {
-			// Both operations remove the video first, so that queueing it again moves it to the
-			// end.
-			h.Dequeue(r.Track.Video)
-			reply.Done = len(h.Queue) < maxQueued
-			if reply.Done && r.Op == opEnqueue {
-				h.Queue = slices.Concat(h.Queue, []rotation.Request{r.Track})
-			}
-		})
-		s.opts.PlayLog.positionChanged(id, st.deck)
+		reply.Done, err = s.editQueue(ctx, st, r)
 	}
-	return reply, nil
+	return reply, err
+}
+
+// skipPlaying skips the track on the air, if video is its UUID or "". It returns false if no stored
+// track is playing.
+func skipPlaying(st *streamState, video string) bool {
+	_, playing := st.deck.State()
+	if playing == nil || playing.Relay {
+		return false
+	}
+	// If the named track has ended by now, the request succeeds without skipping its successor.
+	if video == "" || video == playing.Track.UUID {
+		st.deck.Skip(playing)
+	}
+	return true
+}
+
+// editQueue carries out opEnqueue or opDequeue. It returns false if the queue of requested tracks is
+// full even without the request's video.
+func (s *Service) editQueue(ctx context.Context, st *streamState, r request) (hasRoom bool, err error) {
+	if err := st.deck.Refresh(ctx); err != nil {
+		return false, err
+	}
+	st.deck.Update(func(h *rotation.History) {
+		// Both operations remove the video first, so that queueing it again moves it to the end.
+		h.Dequeue(r.Track.Video)
+		hasRoom = len(h.Queue) < maxQueued
+		if hasRoom && r.Op == opEnqueue {
+			h.Queue = slices.Concat(h.Queue, []rotation.Request{r.Track})
+		}
+	})
+	s.opts.PlayLog.positionChanged(r.Stream, st.deck)
+	return hasRoom, nil
 }

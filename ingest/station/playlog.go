@@ -55,7 +55,7 @@ type streamLog struct {
 	unsaved   []stations.Play
 	ended     []stations.Play // saved entries whose length is not saved yet
 	limiter   *rate.Limiter   // limits the rate of entries
-	deck      *playout.Deck   // nil until a track has played
+	deck      *playout.Deck   // the station's position in its playlists; nil until a track has played
 }
 
 // end sets the length of the last entry, unless it has one.
@@ -116,11 +116,16 @@ func (l *PlayLog) sourceEvent(id media.LiveID, title string, connected bool) {
 // needed when nothing follows that source, because normally the next entry ends the previous one.
 func (l *PlayLog) sourceLeft(id media.LiveID) {
 	l.enqueueEvent(id, func(_ context.Context, s *streamLog, at time.Time) {
-		if isLive(s.last.Source) && !s.lastSince.IsZero() && at.Sub(s.lastSince) > 0 {
-			if status, _ := l.status(id); sourceOf(&status) != s.last.Source || status.SourceName != s.last.Name {
-				s.end(at.Sub(s.lastSince))
-				l.saveLater()
-			}
+		isOpenLiveEntry := isLive(s.last.Source) && !s.lastSince.IsZero()
+		played := at.Sub(s.lastSince)
+		if !isOpenLiveEntry || played <= 0 {
+			return
+		}
+		status, _ := l.status(id)
+		isStillOnAir := sourceOf(&status) == s.last.Source && status.SourceName == s.last.Name
+		if !isStillOnAir {
+			s.end(played)
+			l.saveLater()
 		}
 	})
 }
@@ -270,24 +275,32 @@ func (l *PlayLog) save(ctx context.Context) {
 	ctx, cancel := context.WithTimeout(ctx, saveTimeout)
 	defer cancel()
 	for id, s := range l.streams {
-		var position *stations.Position
-		saved := func() {}
-		if s.deck != nil {
-			position, saved = s.deck.Unsaved()
-		}
-		if len(s.unsaved)+len(s.ended) == 0 && position == nil {
-			continue
-		}
-		l.saveTimer = time.After(saveInterval)
-		if complete, err := l.store.SavePlayout(ctx, id, s.unsaved, s.ended, position); err == nil {
-			s.unsaved, s.ended = nil, nil
-			// Until all nodes are upgraded, the store does not save the deck's position, and
-			// complete is false. The position then stays unsaved.
-			if complete {
-				saved()
-			}
-		} else if !errors.Is(err, state.ErrNotYet) {
+		l.saveStream(ctx, id, s)
+	}
+}
+
+// saveStream commits one stream's unsaved entries and its deck's position, if it has any.
+func (l *PlayLog) saveStream(ctx context.Context, id media.LiveID, s *streamLog) {
+	var position *stations.Position
+	markPositionSaved := func() {}
+	if s.deck != nil {
+		position, markPositionSaved = s.deck.Unsaved()
+	}
+	if len(s.unsaved)+len(s.ended) == 0 && position == nil {
+		return
+	}
+	l.saveTimer = time.After(saveInterval)
+	complete, err := l.store.SavePlayout(ctx, id, s.unsaved, s.ended, position)
+	if err != nil {
+		if !errors.Is(err, state.ErrNotYet) {
 			l.log.Warn("failed to save play log; retrying", "live", id, "error", err)
 		}
+		return
+	}
+	s.unsaved, s.ended = nil, nil
+	// Until all nodes are upgraded, the store does not save the deck's position, and complete is
+	// false. The position then stays unsaved.
+	if complete {
+		markPositionSaved()
 	}
 }

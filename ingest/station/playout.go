@@ -144,16 +144,7 @@ func programsAt(schedule *stations.Schedule, filler fallback.Setting, now time.T
 		addMusic(a.Slot)
 	}
 	programs = append(programs, fallback.Program{Setting: filler})
-	var oneTime []*stations.Slot // may hold music that suits only its date
-	for i := range schedule.Slots {
-		slot := &schedule.Slots[i]
-		if slot.Repeat == recurrence.Once {
-			oneTime = append(oneTime, slot)
-		} else {
-			addMusic(slot)
-		}
-	}
-	for _, slot := range oneTime {
+	for _, slot := range recurringSlotsFirst(schedule) {
 		addMusic(slot)
 	}
 	if j := schedule.Jingles; j.Playlist != "" {
@@ -162,6 +153,21 @@ func programsAt(schedule *stations.Schedule, filler fallback.Setting, now time.T
 		programs = append(programs, fallback.Program{Setting: setting(j.Playlist, false), Jingles: jingles})
 	}
 	return programs
+}
+
+// recurringSlotsFirst returns a schedule's slots with the one-time slots last, because those may
+// hold music that suits only their date.
+func recurringSlotsFirst(schedule *stations.Schedule) []*stations.Slot {
+	var recurring, oneTime []*stations.Slot
+	for i := range schedule.Slots {
+		slot := &schedule.Slots[i]
+		if slot.Repeat == recurrence.Once {
+			oneTime = append(oneTime, slot)
+		} else {
+			recurring = append(recurring, slot)
+		}
+	}
+	return append(recurring, oneTime...)
 }
 
 // origin returns the way to read a slot's URL.

@@ -60,17 +60,8 @@ func (s Shows) Recording(ctx context.Context, id media.LiveID) (isShow, showChan
 	// name is the show that the recording is assigned to, and scheduledName the one that should be
 	// recorded now. Both are "" for music. known is false until the recording has been assigned.
 	name, known, err := s.Store.Episode(ctx, status.Session)
-	scheduledName, showsOnly := stream.Schedule.At(s.Now()).EpisodeName(), stream.Station.ShowsOnly()
-	switch {
-	case !showsOnly: // the schedule alone decides
-	case status.Filler: // music is filling in, whatever the schedule says
-		scheduledName = ""
-	case name != "" && name == stream.Schedule.At(s.Now().Add(-live.TargetDuration)).EpisodeName():
-		// Treat the show as running for one more segment. A rollover cuts one segment in the past,
-		// and would otherwise cut off the show's end.
-		scheduledName = name
-	}
-	hasMusic := showsOnly && status.Recording.Fallback
+	scheduledName := s.showToRecord(&stream, &status, name)
+	hasMusic := stream.Station.ShowsOnly() && status.Recording.Fallback
 	// Assign the recording now: to the scheduled show if it has only just begun, and otherwise to
 	// music.
 	if err == nil && !known && stream.Schedule != nil {
@@ -84,6 +75,23 @@ func (s Shows) Recording(ctx context.Context, id media.LiveID) (isShow, showChan
 	isShow = name != ""
 	showChanged = name != scheduledName || isShow && hasMusic // music in an episode ends it too
 	return isShow, showChanged, err
+}
+
+// showToRecord returns the episode name under which a stream should be recorded now. The argument
+// assigned is the name that its current recording has.
+func (s Shows) showToRecord(stream *stations.Stream, status *broadcast.Status, assigned string) string {
+	scheduled := stream.Schedule.At(s.Now()).EpisodeName()
+	switch {
+	case !stream.Station.ShowsOnly(): // the schedule alone decides
+		return scheduled
+	case status.Filler: // music is filling in, whatever the schedule says
+		return ""
+	case assigned != "" && assigned == stream.Schedule.At(s.Now().Add(-live.TargetDuration)).EpisodeName():
+		// Treat the show as running for one more segment. A rollover cuts one segment in the past,
+		// and would otherwise cut off the show's end.
+		return assigned
+	}
+	return scheduled
 }
 
 // ReplayName returns the name of the show that a session has recorded, or "".
@@ -159,13 +167,18 @@ func (s Shows) Finish(ctx context.Context, session string, recorded broadcast.Re
 	if withheld || name == "" {
 		return true, nil
 	}
-	// Withhold an episode that continued for more than maxOverrun after its show's scheduled end.
-	for _, airing := range stream.Schedule.Between(entry.Start, entry.Start.Add(maxNewRecordingDuration)) {
+	return hasOverrun(stream.Schedule, name, entry.Start, recorded.Duration), nil
+}
+
+// hasOverrun reports whether an episode continued for more than maxOverrun after its show's
+// scheduled end.
+func hasOverrun(schedule *stations.Schedule, name string, start time.Time, length time.Duration) bool {
+	for _, airing := range schedule.Between(start, start.Add(maxNewRecordingDuration)) {
 		if airing.EpisodeName() == name {
-			return entry.Start.Add(recorded.Duration).Sub(airing.End) > maxOverrun, nil
+			return start.Add(length).Sub(airing.End) > maxOverrun
 		}
 	}
-	return false, nil
+	return false
 }
 
 // ExcludesMusic reports whether a session is an episode of a station that publishes only shows.

@@ -51,20 +51,8 @@ func (l *PlayLog) listTitles(ctx context.Context, video string) error {
 	if err != nil {
 		return err
 	}
-	// If this replay continues an earlier one, it starts with the title that was playing at the
-	// rollover.
 	if continuation.Previous != "" {
-		// Find the first entry after the rollover. The entry before it moves to the start of this
-		// replay.
-		start := slices.IndexFunc(plays, func(p stations.Play) bool {
-			return p.Session == session.UUID || p.Session == broadcast.NextSession(session.UUID)
-		})
-		if start < 0 {
-			start = len(plays)
-		}
-		if start > 0 {
-			plays[start-1].Session, plays[start-1].Position = session.UUID, 0
-		}
+		carryOverTitle(plays, session.UUID)
 	}
 	plays = slices.DeleteFunc(plays, func(p stations.Play) bool { return p.Session != session.UUID })
 	list := trackList(plays, replay.Duration, maxDescriptionBytes-len(replay.Description)-len("\n\n"))
@@ -81,6 +69,21 @@ func (l *PlayLog) listTitles(ctx context.Context, video string) error {
 	return err
 }
 
+// carryOverTitle makes a session that continues an earlier one start with the title that was playing
+// at the rollover. It moves the last entry before the rollover to the start of the session.
+func carryOverTitle(plays []stations.Play, session string) {
+	firstAfter := slices.IndexFunc(plays, func(p stations.Play) bool {
+		return p.Session == session || p.Session == broadcast.NextSession(session)
+	})
+	if firstAfter < 0 { // no title has started since the rollover
+		firstAfter = len(plays)
+	}
+	if firstAfter > 0 {
+		playing := &plays[firstAfter-1]
+		playing.Session, playing.Position = session, 0
+	}
+}
+
 var timeAtLineStart = regexp.MustCompile(`(?m)^\d{1,2}:\d{2}`)
 
 // trackList returns lines such as "1:02:03 Title" in ascending order. It stops before the result
@@ -92,13 +95,16 @@ func trackList(plays []stations.Play, duration time.Duration, maxBytes int) stri
 			p.Position = 0
 		}
 		last := len(listed) - 1
-		switch p.Title = cmp.Or(p.Title, p.Name); {
-		// Skip entries that have no title, start at the very end, or are out of order.
-		case p.Title == "", p.Position > duration-cutMargin, last >= 0 && p.Position < listed[last].Position:
-		case last >= 0 && p.Position-listed[last].Position < cutMargin:
+		p.Title = cmp.Or(p.Title, p.Name)
+		startsAtVeryEnd := p.Position > duration-cutMargin
+		isOutOfOrder := last >= 0 && p.Position < listed[last].Position
+		if p.Title == "" || startsAtVeryEnd || isOutOfOrder {
+			continue
+		}
+		if last >= 0 && p.Position-listed[last].Position < cutMargin {
 			// The entries are nearly simultaneous, so keep the later title.
 			listed[last].Title = p.Title
-		default:
+		} else {
 			listed = append(listed, p)
 		}
 	}

@@ -53,23 +53,12 @@ func (s *Service) listTracks(ctx context.Context, id media.LiveID, deck *playout
 	// at is the time at which the next predicted track starts.
 	at := s.opts.Now()
 	reply.Relay = p != nil && p.Relay
-	if reply.Relay {
+	if reply.Relay { // a slot's URL is on the air, and tracks resume when the slot ends
 		if airing := stream.Schedule.At(at); airing != nil {
 			at = airing.End
 		}
 	} else if p != nil {
-		t := &p.Track
-		reply.Track = &currentTrack{
-			Video:    t.UUID,
-			Name:     t.Name,
-			Artist:   t.Artist,
-			Title:    t.Title,
-			Album:    t.Album,
-			Cover:    t.Cover,
-			Duration: p.Choice.Length.Seconds(),
-			Position: p.Position().Seconds(),
-			Jingle:   p.Choice.Kind == rotation.Jingle,
-		}
+		reply.Track = describePlaying(p)
 		history.Finish(p.Choice)
 		at = nextStart(stream.Schedule, p.Choice.Kind, at, p.Choice.Length-p.Position())
 	}
@@ -100,20 +89,35 @@ func (s *Service) listTracks(ctx context.Context, id media.LiveID, deck *playout
 				Album:    t.Album,
 				Cover:    t.Cover,
 				Duration: c.Length.Seconds(),
-				Program:  "",
 				Jingle:   c.Kind == rotation.Jingle,
 				Queued:   c.Kind == rotation.Requested,
 			}
-			if c.Program >= 0 {
+			if c.Program >= 0 { // -1 if no program has music
 				coming.Program = programs[c.Program].Name
 			}
 			reply.UpNext = append(reply.UpNext, coming)
+			// Play the track in the copy of the history, so that the next round chooses its successor.
 			history.Start(c, at)
 			history.Finish(c)
 			at = nextStart(stream.Schedule, c.Kind, at, c.Length-c.Offset)
 		}
 	})
 	return reply, err
+}
+
+func describePlaying(p *playout.Playing) *currentTrack {
+	t := &p.Track
+	return &currentTrack{
+		Video:    t.UUID,
+		Name:     t.Name,
+		Artist:   t.Artist,
+		Title:    t.Title,
+		Album:    t.Album,
+		Cover:    t.Cover,
+		Duration: p.Choice.Length.Seconds(),
+		Position: p.Position().Seconds(),
+		Jingle:   p.Choice.Kind == rotation.Jingle,
+	}
 }
 
 // sameOwner reports whether a video belongs to a stream's owner. A cached playlist may hold another
