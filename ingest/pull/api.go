@@ -66,19 +66,31 @@ func (p *Puller) save(ctx context.Context, r api.SettingRequest, in Request, old
 	if err != nil {
 		return s, err
 	}
-	switch {
-	case s.isCamera(): // the other cases apply to the streams of other servers
-	case p.node == nil:
-		err = api.Invalid("url", "must be an rtsp:// or rtsps:// URL")
-	case !p.node.Upgraded(): // an older node would take the URL for a camera's
-		err = state.ErrNotYet
-	case !s.KeepSettings && (old == nil || old.KeepSettings || old.URL != s.URL):
-		// The URL is new, or KeepSettings was just turned off. If the instance does not federate
-		// yet, Unlister makes the stream unlisted once it does.
-		err = p.node.restrict(ctx, r.Video)
-		s.UnlistPending = !p.node.Federated
-	case old != nil:
-		s.UnlistPending = old.UnlistPending
+	if !s.isCamera() {
+		err = p.acceptRemoteSource(ctx, r, &s, old)
 	}
 	return s, err
+}
+
+// acceptRemoteSource checks that this node may pull another server's stream, restricts the local
+// stream if necessary, and sets s.UnlistPending. The old setting may be nil.
+func (p *Puller) acceptRemoteSource(ctx context.Context, r api.SettingRequest, s, old *Setting) error {
+	if p.node == nil {
+		return api.Invalid("url", "must be an rtsp:// or rtsps:// URL")
+	}
+	if !p.node.Upgraded() {
+		return state.ErrNotYet // an older node would take the URL for a camera's
+	}
+	wasRestrictedForURL := old != nil && !old.KeepSettings && old.URL == s.URL
+	if !s.KeepSettings && !wasRestrictedForURL {
+		// The URL is new, or KeepSettings was just turned off. If the instance does not federate
+		// yet, Unlister makes the stream unlisted once it does.
+		err := p.node.restrict(ctx, r.Video)
+		s.UnlistPending = !p.node.Federated
+		return err
+	}
+	if old != nil {
+		s.UnlistPending = old.UnlistPending
+	}
+	return nil
 }

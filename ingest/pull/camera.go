@@ -190,7 +190,7 @@ func (c *camera) resend() {
 	_, _ = c.conn.Write(data) // a failure shows as a missing response
 }
 
-// onResponse repairs each response before the library acts on it.
+// onResponse is called by the library for each response, before it acts on it.
 //
 // CSeq is the number that pairs a response with its request. Requests are renumbered on the wire,
 // because resend adds requests that the library does not know about. onResponse restores the number
@@ -204,14 +204,20 @@ func (c *camera) onResponse(r *base.Response) {
 	isCurrent := len(cseq) != 1 || strings.TrimSpace(cseq[0]) == strconv.Itoa(c.requestCount)
 	// Hide responses to earlier requests and responses that report an expired nonce. The library
 	// ignores a response with the wrong CSeq.
-	if expired := c.authenticator.observe(r); expired || !isCurrent {
-		if expired {
-			c.resend()
-		}
+	expired := c.authenticator.observe(r)
+	if expired {
+		c.resend()
+	}
+	if expired || !isCurrent {
 		r.Header["CSeq"] = base.HeaderValue{"0"} // the library keeps waiting
 		return
 	}
 	r.Header["CSeq"] = c.cseq
+	c.repairResponse(r)
+}
+
+// repairResponse edits the parts of the current request's response that the library would mishandle.
+func (c *camera) repairResponse(r *base.Response) {
 	if c.request.Method == base.Setup && r.StatusCode == base.StatusOK {
 		r.Header["Transport"] = repairTransport(c.request.Header["Transport"], r.Header["Transport"])
 	}

@@ -174,24 +174,9 @@ func (a *attempt) play() error {
 		}
 		i := len(a.tracks)
 		a.tracks = append(a.tracks, t)
-		cam.routeTrack(t.Media, response, func(p *pion.Packet) {
-			// The broadcast starts with the first packet, so a camera without media never goes
-			// live.
-			a.openOnce.Do(func() {
-				if err := a.openSession(reports[:len(a.tracks)]); err != nil {
-					a.stop(err)
-				}
-			})
-			if a.feed != nil {
-				a.feed.WriteRTP(i, p, time.Now())
-			}
-		}, func(p rtcp.Packet) {
-			if a.feed != nil {
-				a.feed.WriteRTCP(i, p)
-			} else if _, ok := p.(*rtcp.SenderReport); ok {
-				reports[i] = p
-			}
-		})
+		onRTP := func(p *pion.Packet) { a.receiveRTP(i, p, reports) }
+		onRTCP := func(p rtcp.Packet) { a.receiveRTCP(i, p, reports) }
+		cam.routeTrack(t.Media, response, onRTP, onRTCP)
 	}
 	cam.startDiverting()
 	response, err := cam.Play(nil)
@@ -199,6 +184,29 @@ func (a *attempt) play() error {
 		_ = a.rtpInfo.Unmarshal(response.Header["RTP-Info"]) // optional
 	}
 	return err
+}
+
+// receiveRTP passes a track's packet to the feed. The first packet opens the session, so a camera
+// without media never goes live.
+func (a *attempt) receiveRTP(track int, p *pion.Packet, earlyReports []rtcp.Packet) {
+	a.openOnce.Do(func() {
+		if err := a.openSession(earlyReports[:len(a.tracks)]); err != nil {
+			a.stop(err)
+		}
+	})
+	if a.feed != nil {
+		a.feed.WriteRTP(track, p, time.Now())
+	}
+}
+
+// receiveRTCP passes a track's RTCP packet to the feed. Until there is a feed, it keeps the track's
+// latest sender report in earlyReports.
+func (a *attempt) receiveRTCP(track int, p rtcp.Packet, earlyReports []rtcp.Packet) {
+	if a.feed != nil {
+		a.feed.WriteRTCP(track, p)
+	} else if _, ok := p.(*rtcp.SenderReport); ok {
+		earlyReports[track] = p
+	}
 }
 
 // setStartTimes passes each track's start timestamp from the RTP-Info header to the feed. That

@@ -121,6 +121,26 @@ func (r Request) Apply(old *Setting) (s Setting, err error) {
 	} else if s, err = parseURL(text); err != nil {
 		return Setting{}, err
 	}
+	if err := s.setCredentials(r, old); err != nil {
+		return Setting{}, err
+	}
+	if s.Fingerprint, err = parseFingerprint(r.Fingerprint); err != nil {
+		return Setting{}, err
+	}
+	s.Mute = r.Mute
+	if old != nil && s.isCamera() {
+		s.Sound = old.Sound // Puller.save applies r.Sound, which depends on the caller
+	}
+	s.MaxHeight, s.KeepSettings = r.MaxHeight, r.KeepSettings
+	if err := s.setCredit(r.CreditName, r.CreditURL); err != nil {
+		return Setting{}, err
+	}
+	return s, nil
+}
+
+// setCredentials combines the credentials that s has from its URL with the request's, which
+// override them, and the saved ones. The old setting may be nil.
+func (s *Setting) setCredentials(r Request, old *Setting) error {
 	// Keep the saved credentials only if the address is unchanged. Another host must never receive
 	// them.
 	if old != nil && s.Username == "" && s.View().Address == old.View().Address {
@@ -132,31 +152,29 @@ func (r Request) Apply(old *Setting) (s Setting, err error) {
 	if r.Password != "" {
 		s.Password, s.LiteralPassword = strings.TrimSpace(r.Password), r.Password
 	}
+	// For SRT, the password is a passphrase, which has no username.
 	lacksUsername := s.Username == "" && s.Password != "" && s.url().Scheme != "srt"
 	if lacksUsername || strings.ContainsFunc(s.Username, func(r rune) bool { return r < ' ' || r == '"' }) {
-		return Setting{}, api.Invalid("username", "is required with a password, and must not contain quotes or control characters")
+		return api.Invalid("username", "is required with a password, and must not contain quotes or control characters")
 	}
+	return nil
+}
+
+// parseFingerprint returns a pasted SHA-256 fingerprint as lower-case digits. It may be empty.
+func parseFingerprint(text string) (string, error) {
 	// openssl prints "sha256 Fingerprint=AB:CD:...".
-	digits := r.Fingerprint[strings.LastIndex(r.Fingerprint, "=")+1:]
+	digits := text[strings.LastIndex(text, "=")+1:]
 	digitGroups := strings.Fields(strings.ReplaceAll(digits, ":", ""))
-	s.Fingerprint = strings.ToLower(strings.Join(digitGroups, ""))
-	s.Mute = r.Mute
+	fingerprint := strings.ToLower(strings.Join(digitGroups, ""))
 	invalid := api.Invalid("fingerprint", "must be a SHA-256 checksum of 64 hexadecimal digits")
-	sum, err := hex.DecodeString(s.Fingerprint)
+	sum, err := hex.DecodeString(fingerprint)
 	if err != nil {
-		return Setting{}, invalid
+		return "", invalid
 	}
 	if len(sum) != 0 && len(sum) != 32 {
-		return Setting{}, invalid
+		return "", invalid
 	}
-	if old != nil && s.isCamera() {
-		s.Sound = old.Sound // Puller.save applies r.Sound, which depends on the caller
-	}
-	s.MaxHeight, s.KeepSettings = r.MaxHeight, r.KeepSettings
-	if err := s.setCredit(r.CreditName, r.CreditURL); err != nil {
-		return Setting{}, err
-	}
-	return s, nil
+	return fingerprint, nil
 }
 
 // KeepsCamera reports whether r leaves the address and credentials unchanged. It returns false
@@ -183,45 +201,69 @@ func parseURL(text string) (s Setting, err error) {
 		return s, errURL
 	}
 	// Look for credentials unless the text starts with a full host: a name with a dot, or an IP
-	// address. An @ after such a host belongs to the path or query. m[1] is the host, m[2] the port.
-	if m := hostPrefix.FindStringSubmatch(rest); m == nil || !strings.ContainsAny(m[1], ".[") {
-		if at := userInfoEnd(rest); at >= 0 {
-			name, password, _ := strings.Cut(rest[:at], ":")
-			s.Username, s.Password, s.LiteralPassword, rest = unescape(name), unescape(password), password, rest[at+1:]
-		}
-	} else if _, err := netip.ParseAddr(strings.Trim(m[1], "[]")); err != nil && m[2] != "" && userInfoEnd(rest) >= 0 {
+	// address. An @ after such a host belongs to the path or query.
+	host, port, _ := leadingHost(rest)
+	startsWithFullHost := strings.ContainsAny(host, ".[")
+	at := userInfoEnd(rest)
+	switch {
+	case at < 0: // no @ is followed by a host
+	case !startsWithFullHost:
+		name, password, _ := strings.Cut(rest[:at], ":")
+		s.Username, s.Password, s.LiteralPassword = unescape(name), unescape(password), password
+		rest = rest[at+1:]
+	case !isIPAddress(host) && port != "":
 		return s, errAmbiguous // "first.last:123/x@host" could also start with credentials
 	}
 	// In an HTTP URL, # starts a fragment, which is not sent. In other URLs it is kept as text.
 	if strings.HasPrefix(scheme, "http") {
 		rest, _, _ = strings.Cut(rest, "#")
 	}
-	m := hostPrefix.FindStringSubmatch(rest)
-	if m == nil || scheme == "srt" && m[2] == "" {
+	_, port, hasHost := leadingHost(rest)
+	if !hasHost || !isValidPort(scheme, port) {
 		return s, errURL
 	}
-	if m[2] != "" {
-		port, err := strconv.ParseUint(m[2], 10, 16)
-		if err != nil {
-			return s, errURL
-		}
-		if port == 0 {
-			return s, errURL
-		}
-	}
-	// Escape each % that does not start a valid escape, which url.Parse would reject.
-	rest = percentEscape.ReplaceAllStringFunc(rest, func(escape string) string {
-		if escape == "%" {
-			return "%25"
-		}
-		return escape
-	})
-	u, err := url.Parse(scheme + "://" + strings.NewReplacer("#", "%23", " ", "%20").Replace(rest))
+	u, err := url.Parse(scheme + "://" + escapePasted(rest))
 	if err != nil {
 		return s, errURL
 	}
 	s.URL = u.String()
 	return s, nil
+}
+
+// leadingHost returns the host and the port, which may be "", with which text starts. An IPv6
+// address keeps its brackets.
+func leadingHost(text string) (host, port string, ok bool) {
+	m := hostPrefix.FindStringSubmatch(text)
+	if m == nil {
+		return "", "", false
+	}
+	return m[1], m[2], true
+}
+
+func isIPAddress(host string) bool {
+	_, err := netip.ParseAddr(strings.Trim(host, "[]"))
+	return err == nil
+}
+
+// isValidPort reports whether a URL's port is usable. Only SRT has no default port.
+func isValidPort(scheme, port string) bool {
+	if port == "" {
+		return scheme != "srt"
+	}
+	n, err := strconv.ParseUint(port, 10, 16)
+	return err == nil && n != 0
+}
+
+// escapePasted escapes spaces, each #, and each % that does not start a valid escape, which
+// url.Parse would reject.
+func escapePasted(text string) string {
+	text = percentEscape.ReplaceAllStringFunc(text, func(escape string) string {
+		if escape == "%" {
+			return "%25"
+		}
+		return escape
+	})
+	return strings.NewReplacer("#", "%23", " ", "%20").Replace(text)
 }
 
 // userInfoEnd returns the index of the @ before the host, or -1. If several @ signs are followed by
@@ -233,8 +275,8 @@ func userInfoEnd(text string) int {
 		if r != '@' {
 			continue
 		}
-		if m := hostPrefix.FindStringSubmatch(text[i+1:]); m != nil {
-			if _, err := netip.ParseAddr(strings.Trim(m[1], "[]")); err == nil {
+		if host, _, ok := leadingHost(text[i+1:]); ok {
+			if isIPAddress(host) {
 				return i
 			}
 			end = i

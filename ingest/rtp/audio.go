@@ -182,31 +182,15 @@ func newOpus() (audioSyntax, error) {
 func newMP3() audioSyntax {
 	var partial []byte
 	return func(p *rtp.Packet) (frames [][]byte, _ media.Codec, _ error) {
-		data := partial
-		partial = nil
-		if len(p.Payload) < 4 {
-			return nil, nil, ErrMalformed
+		earlier := partial
+		partial = nil // an error drops the partial frame
+		data, err := joinMP3Fragment(earlier, p.Payload)
+		if err != nil {
+			return nil, nil, err
 		}
-		// The 4-byte header ends with the offset of this fragment within its frame. It must be 0,
-		// or continue the partial frame.
-		switch offset := int(binary.BigEndian.Uint16(p.Payload[2:])); offset {
-		case 0:
-			data = p.Payload[4:]
-		case len(data):
-			data = slices.Concat(data, p.Payload[4:])
-		default:
-			return nil, nil, ErrMalformed
-		}
-		for len(data) > 0 {
-			size, err := codec.MP3FrameSize(data)
-			if err != nil {
-				return nil, nil, err
-			}
-			if size > len(data) {
-				partial = data
-				break
-			}
-			frames, data = append(frames, data[:size]), data[size:]
+		frames, partial, err = splitMP3(data)
+		if err != nil {
+			return nil, nil, err
 		}
 		if len(frames) == 0 {
 			return nil, nil, nil
@@ -214,4 +198,36 @@ func newMP3() audioSyntax {
 		c, err := codec.NewMP3(frames[0])
 		return frames, c, err
 	}
+}
+
+// joinMP3Fragment returns a payload's MP3 data, after the partial frame that it continues, if any.
+func joinMP3Fragment(partial, payload []byte) ([]byte, error) {
+	if len(payload) < 4 {
+		return nil, ErrMalformed
+	}
+	// The 4-byte header ends with the offset of this fragment within its frame. It must be 0, or
+	// continue the partial frame.
+	switch offset := int(binary.BigEndian.Uint16(payload[2:])); offset {
+	case 0:
+		return payload[4:], nil
+	case len(partial):
+		return slices.Concat(partial, payload[4:]), nil
+	}
+	return nil, ErrMalformed
+}
+
+// splitMP3 returns the whole frames in data, and the start of a frame that follows them, if any.
+func splitMP3(data []byte) (frames [][]byte, partial []byte, err error) {
+	for len(data) > 0 {
+		size, err := codec.MP3FrameSize(data)
+		if err != nil {
+			return nil, nil, err
+		}
+		if size > len(data) {
+			return frames, data, nil
+		}
+		frames = append(frames, data[:size])
+		data = data[size:]
+	}
+	return frames, nil, nil
 }

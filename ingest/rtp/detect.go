@@ -126,7 +126,10 @@ func (t *Track) admit(p *rtp.Packet, at time.Time) (bool, error) {
 	if d.ignoredPackets >= maxIgnoredPackets && t.kind == media.Audio {
 		t.receiver.announce(vitals.Mismatch{})
 	}
-	d.payloadType, d.ssrc, d.sequence, d.lastMatchAt, d.ignoredPackets = p.PayloadType, p.SSRC, p.SequenceNumber, at, 0
+	d.payloadType = p.PayloadType
+	d.ssrc, d.sequence = p.SSRC, p.SequenceNumber
+	d.lastMatchAt = at
+	d.ignoredPackets = 0
 	d.declaredSeen = d.declaredSeen || isDeclaredType
 	return true, nil
 }
@@ -199,19 +202,46 @@ func (t *Track) detectFormat(received receivedPacket) error {
 	payload := received.packet.Payload
 	switch t.format.(type) {
 	case *format.H264:
-		// A video parameter set, an aggregation packet or a fragment of the base layer (RFC 7798)
-		// shows that the track is really H.265.
-		if len(payload) > 2 && payload[1] == 1 && (payload[0] == 0x40 || payload[0] == 0x60 || payload[0] == 0x62) {
+		if isClearlyH265(payload) {
 			return t.setFormat(&format.H265{})
 		}
 	case *format.H265:
-		// An SPS, an aggregation packet or a first fragment (RFC 6184). None of these H.264 headers
-		// is a usable H.265 header, so the track is really H.264.
-		if kind := payload[0] & 0x9f; len(payload) > 2 && (kind == 7 || kind == 24 && payload[1] == 0 || kind == 28 && payload[1] >= 0x80) {
+		if isClearlyH264(payload) {
 			return t.setFormat(&format.H264{PacketizationMode: 1})
 		}
 	}
 	return nil
+}
+
+// isClearlyH265 reports whether a payload is a video parameter set, an aggregation packet or a
+// fragment of the base layer (RFC 7798). These show that a track declared as H.264 is really H.265.
+func isClearlyH265(payload []byte) bool {
+	// The first byte of the header holds the unit's type, shifted left by one bit.
+	const parameterSet, aggregation, fragment = 0x40, 0x60, 0x62
+	const baseLayer = 1 // the second byte, for layer 0 and temporal ID 0
+	if len(payload) <= 2 || payload[1] != baseLayer {
+		return false
+	}
+	return payload[0] == parameterSet || payload[0] == aggregation || payload[0] == fragment
+}
+
+// isClearlyH264 reports whether a payload, which must not be empty, is an SPS, an aggregation packet
+// or a first fragment (RFC 6184). None of these H.264 headers is a usable H.265 header.
+func isClearlyH264(payload []byte) bool {
+	const sps, aggregation, fragment = 7, 24, 28
+	unitType := payload[0] & 0x9f // with the forbidden bit, which must be zero
+	if len(payload) <= 2 {
+		return false
+	}
+	switch unitType {
+	case sps:
+		return true
+	case aggregation:
+		return payload[1] == 0 // the high byte of the first unit's size
+	case fragment:
+		return payload[1] >= 0x80 // the start bit
+	}
+	return false
 }
 
 // measureRate corrects a wrongly declared audio clock rate by comparing the timestamps with the
@@ -224,7 +254,8 @@ func (t *Track) measureRate(at time.Time) error {
 	if elapsed < rateWindow {
 		return nil
 	}
-	speed, steady := (t.clock.mediaTime()-d.audioAtStart).Seconds()/elapsed.Seconds(), false
+	speed := (t.clock.mediaTime() - d.audioAtStart).Seconds() / elapsed.Seconds()
+	var steady bool // the network has not distorted the speed
 	if video == nil {
 		steady = d.average.confirms(&t.clock, at, speed)
 	} else {
@@ -236,25 +267,36 @@ func (t *Track) measureRate(at time.Time) error {
 	if !steady || max(speed, 1/speed) < minRateError {
 		return nil
 	}
-	// Find the common rate that is nearest to the measured one, and switch to it if the previous
-	// window found the same.
-	measured := speed * float64(t.clock.rate)
-	for _, rate := range commonRates {
-		if r := float64(rate); withinTolerance(measured, r) && math.Abs(measured-r) < math.Abs(measured-float64(d.suspectedRate)) {
-			d.suspectedRate = rate
-		}
-	}
+	// Switch to the measured rate if the previous window found the same.
+	d.suspectedRate = nearestCommonRate(speed * float64(t.clock.rate))
 	if d.suspectedRate == 0 || d.suspectedRate != previousSuspectedRate {
 		return nil
 	}
 	// The clock restarts at the new rate, so make the next packet begin a new window.
 	d.windowStart = time.Time{}
+	return t.correctRate(d.suspectedRate)
+}
+
+// nearestCommonRate returns the common rate that is nearest to a measured one, or 0 if none is
+// within rateTolerance.
+func nearestCommonRate(measured float64) (nearest int) {
+	for _, rate := range commonRates {
+		isNearer := math.Abs(measured-float64(rate)) < math.Abs(measured-float64(nearest))
+		if isNearer && withinTolerance(measured, float64(rate)) {
+			nearest = rate
+		}
+	}
+	return nearest
+}
+
+// correctRate changes an audio track's clock rate.
+func (t *Track) correctRate(rate int) error {
 	switch f := t.format.(type) { // the clock of PCM is its sample rate
 	case *format.G711:
-		return t.setFormat(&format.G711{MULaw: f.MULaw, SampleRate: previousSuspectedRate, ChannelCount: f.ChannelCount})
+		return t.setFormat(&format.G711{MULaw: f.MULaw, SampleRate: rate, ChannelCount: f.ChannelCount})
 	case *format.LPCM:
-		return t.setFormat(&format.LPCM{BitDepth: f.BitDepth, SampleRate: previousSuspectedRate, ChannelCount: f.ChannelCount})
+		return t.setFormat(&format.LPCM{BitDepth: f.BitDepth, SampleRate: rate, ChannelCount: f.ChannelCount})
 	}
-	t.setRate(previousSuspectedRate)
+	t.setRate(rate)
 	return nil
 }

@@ -58,23 +58,13 @@ const InvalidAACEncoding = "invalid-aac"
 // microphone as a back channel.
 func Select(session *description.Session, kinds ...media.Kind) (selected []Selection, err error) {
 	for _, kind := range kinds {
-		var regular, backChannels []Selection
-		for _, m := range session.Medias {
-			for _, f := range m.Formats {
-				switch {
-				case string(m.Type) != kind.String():
-				case m.IsBackChannel:
-					backChannels = append(backChannels, Selection{m, f})
-				default:
-					regular = append(regular, Selection{m, f})
-				}
-			}
-		}
+		regular, backChannels := offeredFormats(session, kind)
 		candidates := regular
 		if len(regular) == 0 {
 			candidates = backChannels
 		}
-		switch i := slices.IndexFunc(candidates, func(s Selection) bool { return kindOf(s.Format) == kind }); {
+		i := slices.IndexFunc(candidates, func(s Selection) bool { return kindOf(s.Format) == kind })
+		switch {
 		case i >= 0:
 			selected = append(selected, candidates[i])
 		case len(regular) == 0: // the sender does not offer this kind, which is no error
@@ -85,6 +75,24 @@ func Select(session *description.Session, kinds ...media.Kind) (selected []Selec
 		}
 	}
 	return selected, nil
+}
+
+// offeredFormats lists the formats of all tracks of one kind, whether or not they are supported. A
+// back channel is a track on which a camera receives audio for its speaker.
+func offeredFormats(session *description.Session, kind media.Kind) (regular, backChannels []Selection) {
+	for _, m := range session.Medias {
+		if string(m.Type) != kind.String() {
+			continue
+		}
+		for _, f := range m.Formats {
+			if m.IsBackChannel {
+				backChannels = append(backChannels, Selection{m, f})
+			} else {
+				regular = append(regular, Selection{m, f})
+			}
+		}
+	}
+	return regular, backChannels
 }
 
 // kindOf returns a format's media kind, or 0 if the format is unsupported.

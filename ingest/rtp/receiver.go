@@ -211,20 +211,28 @@ func (t *Track) drain(now time.Time) error {
 		if len(received.packet.Payload) == 0 {
 			continue // padding
 		}
-		if t.detector != nil {
-			if err := t.detectFormat(received); err != nil {
-				return err
-			}
-		}
-		pts := t.clock.unwrap(received.packet.Timestamp, received.at, t.receiver.sync.start, t.depacketizer.reordered())
-		if err := t.depacketizer.write(received.packet, pts, t.lost, received.at); err != nil {
+		if err := t.depacketize(received); err != nil {
 			return err
 		}
-		t.lost = false
-		if t.malformedCount > maxMalformed[t.kind] {
-			return ErrMalformed
+	}
+}
+
+// depacketize passes the next packet in sequence, which must have a payload, to the depacketizer.
+func (t *Track) depacketize(received receivedPacket) error {
+	if t.detector != nil {
+		if err := t.detectFormat(received); err != nil {
+			return err
 		}
 	}
+	pts := t.clock.unwrap(received.packet.Timestamp, received.at, t.receiver.sync.start, t.depacketizer.reordered())
+	if err := t.depacketizer.write(received.packet, pts, t.lost, received.at); err != nil {
+		return err
+	}
+	t.lost = false
+	if t.malformedCount > maxMalformed[t.kind] {
+		return ErrMalformed
+	}
+	return nil
 }
 
 func (t *Track) countMalformed() { t.malformedCount++ }

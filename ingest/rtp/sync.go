@@ -75,14 +75,19 @@ func (s *synchronizer) send(t *Track, p ingest.Packet) error {
 	if s.released {
 		return s.emit(t, p)
 	}
-	s.held, s.heldBytes = append(s.held, p), s.heldBytes+len(p.Data)
-	// A packet with a Codec carries codec parameters. Any other packet is a frame.
-	s.hasVideo = s.hasVideo || t == s.video && p.Codec == nil
-	if t == s.audio && p.Codec == nil {
+	s.held = append(s.held, p)
+	s.heldBytes += len(p.Data)
+	isFrame := p.Codec == nil // any other packet carries codec parameters
+	if isFrame && t == s.video {
+		s.hasVideo = true
+	}
+	if isFrame && t == s.audio {
 		s.hasAudio = t.clock.mediaTime()-media.TicksToDuration(p.DTS, p.Timescale) <= maxConversionLag
 	}
 	// Stop holding at the first frame for which the tracks are ready, or when too much is held.
-	if p.Codec == nil && s.ready(p.Arrival) || s.heldBytes > maxHeldBytes || len(s.held) > maxHeldPackets {
+	isReady := isFrame && s.ready(p.Arrival)
+	isFull := s.heldBytes > maxHeldBytes || len(s.held) > maxHeldPackets
+	if isReady || isFull {
 		return s.release()
 	}
 	return nil
@@ -91,7 +96,12 @@ func (s *synchronizer) send(t *Track, p ingest.Packet) error {
 // discard drops the held packets of a track whose format has changed.
 func (s *synchronizer) discard(k media.Kind) {
 	s.held = slices.DeleteFunc(s.held, func(p ingest.Packet) bool { return p.Kind == k })
-	s.hasVideo, s.hasAudio = s.hasVideo && k != media.Video, s.hasAudio && k != media.Audio
+	switch k {
+	case media.Video:
+		s.hasVideo = false
+	case media.Audio:
+		s.hasAudio = false
+	}
 }
 
 // ready reports whether the wait at the start is over, so that the held packets can be sent.
@@ -196,7 +206,9 @@ func (s *synchronizer) updateOffset(t *Track, dts time.Duration) {
 	} else if t.layer != nil {
 		measure = layerSkew
 	}
-	isFirstFrame, maxCorrection := !t.hasOffset, max(dts-t.lastDTS, 0)/slewDivisor
+	isFirstFrame := !t.hasOffset
+	// A correction may stretch or shorten a frame by only a small share of its duration.
+	maxCorrection := max(dts-t.lastDTS, 0) / slewDivisor
 	t.hasOffset, t.lastDTS = true, dts
 	// With no other track to align to, the first frame is placed by its arrival time.
 	if reference == nil || !reference.hasOffset {
@@ -206,8 +218,9 @@ func (s *synchronizer) updateOffset(t *Track, dts time.Duration) {
 		return
 	}
 	measuredSkew, precision, ok := measure(&t.clock, &reference.clock)
+	deviation := reference.offset + measuredSkew - t.offset
 	// The first frame sets the offset at once. Afterwards only video is corrected, and gradually.
-	switch deviation := reference.offset + measuredSkew - t.offset; {
+	switch {
 	case isFirstFrame && !ok:
 		t.offset = t.clock.arrivalZero()
 	case isFirstFrame:

@@ -61,6 +61,8 @@ type videoDepacketizer struct {
 	awaitingKeySince                 time.Time // start of the wait for a keyframe, or zero
 }
 
+// write adds a packet to the current frame, and sends each frame that it completes. lost reports
+// that packets are missing before this one.
 func (v *videoDepacketizer) write(p *rtp.Packet, pts int64, lost bool, at time.Time) error {
 	v.damaged = v.damaged || lost
 	// A new timestamp ends the current frame, unless that holds only parameter sets so far.
@@ -72,12 +74,7 @@ func (v *videoDepacketizer) write(p *rtp.Packet, pts int64, lost bool, at time.T
 	}
 	v.marked = v.marked && pts == v.pts
 	v.pts, v.lastArrival = pts, at
-	// Set the marker bit temporarily. The library then returns the units immediately instead of
-	// grouping them into frames.
-	marker := p.Marker
-	p.Marker = true
-	units, err := v.syntax.decode(p)
-	p.Marker = marker
+	units, err := v.decodeUnits(p)
 	if err != nil {
 		v.damaged = true
 		v.track.countMalformed()
@@ -95,36 +92,68 @@ func (v *videoDepacketizer) write(p *rtp.Packet, pts int64, lost bool, at time.T
 		}
 	}
 	// Some cameras also set the marker on parameter sets, which belong to the next picture.
-	v.marked = v.marked || marker && v.hasPicture
-	// A marker ends the frame if the frame has a picture and the sender's markers are trusted. It
-	// always ends a damaged frame, which is dropped anyway. Without format detection (no detector),
-	// markers are always trusted.
-	trusted := v.track.detector == nil || v.sawKeyframe && !v.markerBetweenSlices
-	if marker && (v.hasPicture && trusted || v.damaged) {
+	if p.Marker && v.hasPicture {
+		v.marked = true
+	}
+	if p.Marker && v.markerEndsFrame() {
 		return v.endFrame(at)
 	}
 	return nil
 }
 
+// decodeUnits returns the units that a packet completes. It sets the marker bit temporarily, so that
+// the library returns the units immediately instead of grouping them into frames.
+func (v *videoDepacketizer) decodeUnits(p *rtp.Packet) ([][]byte, error) {
+	marker := p.Marker
+	p.Marker = true
+	units, err := v.syntax.decode(p)
+	p.Marker = marker
+	return units, err
+}
+
+// markerEndsFrame reports whether a marker bit ends the current frame. It does if the frame has a
+// picture and the sender's markers are trusted.
+func (v *videoDepacketizer) markerEndsFrame() bool {
+	if v.damaged {
+		return true // the frame is dropped anyway
+	}
+	if !v.hasPicture {
+		return false
+	}
+	if v.track.detector == nil {
+		return true // without format detection, markers are always trusted
+	}
+	return v.sawKeyframe && !v.markerBetweenSlices
+}
+
 // add appends a unit to the current frame.
 func (v *videoDepacketizer) add(u []byte, at time.Time) error {
 	isPicture, key := v.syntax.inspect(u)
-	// A slice follows a marker with the same timestamp. Either the camera marks every slice, or
-	// this is a new picture.
 	if isPicture && v.marked && v.track.detector != nil {
-		if v.syntax.isContinuationSlice(u) {
-			// If the frame has no picture yet, its first slices are gone.
-			v.markerBetweenSlices, v.damaged = true, v.damaged || !v.hasPicture
-		} else {
-			v.marked = false
-			if v.hasPicture { // two pictures with one timestamp
-				if err := v.endFrame(at); err != nil {
-					return err
-				}
-			}
+		if err := v.sliceAfterMarker(u, at); err != nil {
+			return err
 		}
 	}
-	v.units, v.hasPicture, v.isKeyframe = append(v.units, u), v.hasPicture || isPicture, v.isKeyframe || key
+	v.units = append(v.units, u)
+	v.hasPicture = v.hasPicture || isPicture
+	v.isKeyframe = v.isKeyframe || key
+	return nil
+}
+
+// sliceAfterMarker prepares the current frame for a slice that follows a marker with the same
+// timestamp. Either the camera marks every slice, or this is a new picture.
+func (v *videoDepacketizer) sliceAfterMarker(u []byte, at time.Time) error {
+	if v.syntax.isContinuationSlice(u) {
+		v.markerBetweenSlices = true
+		if !v.hasPicture {
+			v.damaged = true // the picture's first slices are gone
+		}
+		return nil
+	}
+	v.marked = false
+	if v.hasPicture { // two pictures with one timestamp
+		return v.endFrame(at)
+	}
 	return nil
 }
 
@@ -133,7 +162,8 @@ func (v *videoDepacketizer) add(u []byte, at time.Time) error {
 func (v *videoDepacketizer) endFrame(at time.Time) error {
 	defer func() {
 		clear(v.units)
-		v.units, v.size, v.hasPicture, v.isKeyframe, v.damaged = v.units[:0], 0, false, false, false
+		v.units, v.size = v.units[:0], 0
+		v.hasPicture, v.isKeyframe, v.damaged = false, false, false
 	}()
 	data, err := v.syntax.marshal(v.units)
 	if err != nil {

@@ -78,23 +78,33 @@ func parseSDP(text string) *sdp.SessionDescription {
 	session := &sdp.SessionDescription{SessionName: "-", TimeDescriptions: make([]psdp.TimeDescription, 1), Origin: psdp.Origin{
 		Username: "-", NetworkType: "IN", AddressType: "IP4", UnicastAddress: "127.0.0.1",
 	}}
-	var m *psdp.MediaDescription
+	var m *psdp.MediaDescription // the current track; nil before the first m= line
 	for line := range strings.FieldsFuncSeq(text, func(r rune) bool { return r == '\r' || r == '\n' }) {
-		switch kind, value, _ := strings.Cut(strings.TrimSpace(line), "="); kind {
+		kind, value, _ := strings.Cut(strings.TrimSpace(line), "=")
+		switch kind {
 		case "m":
 			m = parseMediaLine(value)
 			session.MediaDescriptions = append(session.MediaDescriptions, m)
 		case "a":
 			key, value, _ := strings.Cut(value, ":")
 			a := psdp.NewAttribute(key, strings.TrimSpace(value))
-			if m != nil && slices.Contains([]string{"control", "key-mgmt", "rtpmap", "fmtp", "sendonly"}, key) {
+			if m != nil && isUsedTrackAttribute(a) {
 				m.Attributes = append(m.Attributes, a)
-			} else if m == nil && (key == "key-mgmt" || key == "control" && strings.HasPrefix(a.Value, "rtsp")) {
+			} else if m == nil && isUsedSessionAttribute(a) {
 				session.Attributes = append(session.Attributes, a)
 			}
 		}
 	}
 	return session
+}
+
+func isUsedTrackAttribute(a psdp.Attribute) bool {
+	return slices.Contains([]string{"control", "key-mgmt", "rtpmap", "fmtp", "sendonly"}, a.Key)
+}
+
+func isUsedSessionAttribute(a psdp.Attribute) bool {
+	isAbsoluteControlURL := a.Key == "control" && strings.HasPrefix(a.Value, "rtsp")
+	return a.Key == "key-mgmt" || isAbsoluteControlURL
 }
 
 // parseMediaLine parses the value of an m= line, such as "video 0 RTP/AVP 96 97".
@@ -160,9 +170,10 @@ func repairFormat(m *psdp.MediaDescription) string {
 	prepend := func(key, value string) { // prepend, because the library uses the first match
 		m.Attributes = slices.Insert(m.Attributes, 0, psdp.NewAttribute(key, value))
 	}
-	switch staticClock, isStatic := staticClocks[payloadType]; {
-	case isStatic && clock != "" && strings.TrimSuffix(clock, "/1") != staticClock &&
-		!slices.Contains(m.MediaName.Formats, sparePayloadType):
+	staticClock, isStatic := staticClocks[payloadType]
+	hasUnusualClock := isStatic && clock != "" && strings.TrimSuffix(clock, "/1") != staticClock
+	switch {
+	case hasUnusualClock && !slices.Contains(m.MediaName.Formats, sparePayloadType):
 		// The library ignores the rate and channels of a static payload type. If the camera
 		// declares unusual ones, add a copy of the format under a dynamic type, for which the
 		// library reads them.
@@ -181,8 +192,11 @@ func repairFormat(m *psdp.MediaDescription) string {
 func formatAttribute(m *psdp.MediaDescription, key string) (found string) {
 	formats := m.MediaName.Formats
 	for _, a := range m.Attributes {
-		switch number, value, _ := strings.Cut(a.Value, " "); {
-		case a.Key != key:
+		if a.Key != key {
+			continue
+		}
+		number, value, _ := strings.Cut(a.Value, " ")
+		switch {
 		case number == formats[0]:
 			return strings.TrimSpace(value)
 		case found == "" && !slices.Contains(formats, number):
@@ -206,7 +220,8 @@ func aacDefaults(clock, fmtp string) (defaults string) {
 	rate, channels := 0, uint8(1)
 	_, _ = fmt.Sscanf(clock, "%d/%d", &rate, &channels) // the channels are optional
 	config, err := mpeg4audio.AudioSpecificConfig{Type: mpeg4audio.ObjectTypeAACLC, SampleRate: rate, ChannelConfig: channels}.Marshal()
-	if err == nil && rate > 0 && rate <= 48000 && channels <= 2 && !strings.Contains(fmtp, "config=") {
+	isUsualFormat := rate > 0 && rate <= 48000 && channels <= 2
+	if err == nil && isUsualFormat && !strings.Contains(fmtp, "config=") {
 		defaults += fmt.Sprintf("config=%x;", config)
 	}
 	return defaults

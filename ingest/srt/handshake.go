@@ -128,15 +128,7 @@ func (c *conn) authorize(ctx context.Context, peer *limit.Peer, hs *packet.CIFHa
 		return refuse(rejectUnsecure, "passphrase", errors.New("the encoder has no passphrase"))
 	case hs.HasKM:
 		// Each guess costs a key derivation, so guesses are throttled like wrong stream keys.
-		verifyErr := peer.Verify(ctx, func(context.Context) (err error) {
-			if c.keys, err = crypto.New(int(hs.SRTKM.KLen)); err != nil {
-				return limit.ErrPassphrase
-			}
-			if c.keys.UnmarshalKM(hs.SRTKM, passphrase) != nil {
-				return limit.ErrPassphrase
-			}
-			return nil
-		})
+		verifyErr := peer.Verify(ctx, func(context.Context) error { return c.decryptKeys(hs, passphrase) })
 		if verifyErr != nil {
 			if ctx.Err() != nil { // evicted or stopping before the check
 				return nil, rejectOverload
@@ -145,20 +137,39 @@ func (c *conn) authorize(ctx context.Context, peer *limit.Peer, hs *packet.CIFHa
 		}
 	}
 	session, err := peer.Open(ctx, broadcast.Request{Key: key})
+	if err != nil {
+		return nil, openRejection(err)
+	}
+	return session, 0
+}
+
+// decryptKeys sets c.keys from the caller's key material. It returns limit.ErrPassphrase if the
+// material is invalid or was encrypted with another passphrase.
+func (c *conn) decryptKeys(hs *packet.CIFHandshake, passphrase string) (err error) {
+	c.keys, err = crypto.New(int(hs.SRTKM.KLen))
+	if err != nil {
+		return limit.ErrPassphrase
+	}
+	if c.keys.UnmarshalKM(hs.SRTKM, passphrase) != nil {
+		return limit.ErrPassphrase
+	}
+	return nil
+}
+
+// openRejection returns the reason to send to a caller whose session could not be opened.
+func openRejection(err error) packet.HandshakeType {
 	_, refused := errors.AsType[*broadcast.Refusal](err)
 	switch {
-	case err == nil:
-		return session, 0
 	case errors.Is(err, broadcast.ErrUnknownKey):
-		return nil, rejectUnauthorized
+		return rejectUnauthorized
 	case errors.Is(err, broadcast.ErrKeyInUse):
-		return nil, rejectConflict
+		return rejectConflict
 	case errors.Is(err, broadcast.ErrStopping):
-		return nil, rejectDown
+		return rejectDown
 	case refused:
-		return nil, rejectForbidden
+		return rejectForbidden
 	}
-	return nil, rejectInternal
+	return rejectInternal
 }
 
 func latencyOf(hs *packet.CIFHandshake) time.Duration {
@@ -170,8 +181,11 @@ func latencyOf(hs *packet.CIFHandshake) time.Duration {
 
 // accept turns the handshake request into the response and sends it.
 func (c *conn) accept(hs *packet.CIFHandshake) {
-	hs.SRTSocketId, hs.SynCookie, hs.HasSID, hs.HasCongestionCtl = c.id, 0, false, false
-	hs.MaxTransmissionUnitSize, hs.MaxFlowWindowSize = min(hs.MaxTransmissionUnitSize, maxDatagramSize), receiveWindow
+	hs.SRTSocketId = c.id
+	hs.SynCookie = 0
+	hs.HasSID, hs.HasCongestionCtl = false, false
+	hs.MaxTransmissionUnitSize = min(hs.MaxTransmissionUnitSize, maxDatagramSize)
+	hs.MaxFlowWindowSize = receiveWindow
 	hs.SRTHS = liveExtension(latencyOf(hs), hs.SRTHS.RecvTSBPDDelay)
 	response := handshakePacket(c.caller.id, hs)
 	c.response.Store(&response)

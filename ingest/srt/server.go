@@ -97,7 +97,8 @@ func (s *Server) Run(ctx context.Context) error {
 		count := s.receive(ctx)
 		now, pause := time.Now(), readInterval
 		for _, c := range s.conns {
-			if c.receiver.recoverUntil > now.Sub(c.start) {
+			awaitsMissingPackets := c.receiver.recoverUntil > now.Sub(c.start)
+			if awaitsMissingPackets {
 				pause = recoveryInterval
 			}
 			if err := c.tick(now); err != nil {
@@ -143,10 +144,18 @@ func (s *Server) handle(ctx context.Context, datagram []byte, from route, now ti
 		// The connection keeps the route, but the next read overwrites the socket's buffer.
 		from.packetInfo = bytes.Clone(from.packetInfo)
 		s.handshake(ctx, p, from, now)
-	} else if c := s.conns[h.DestinationSocketId]; c != nil && (s.socket.connected || c.route.remote == from.remote) {
-		if err := c.handle(p, now); err != nil {
-			s.remove(c, err)
-		}
+		return
+	}
+	c := s.conns[h.DestinationSocketId]
+	if c == nil {
+		return
+	}
+	isFromPeer := s.socket.connected || c.route.remote == from.remote
+	if !isFromPeer {
+		return
+	}
+	if err := c.handle(p, now); err != nil {
+		s.remove(c, err)
 	}
 }
 

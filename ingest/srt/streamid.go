@@ -24,19 +24,7 @@ func streamKey(id string) (string, error) {
 	id = ingest.TrimKey(id)
 	mode, key := "publish", id
 	if fields, ok := strings.CutPrefix(id, "#!::"); ok {
-		key = ""
-		user := ""
-		for field := range strings.SplitSeq(fields, ",") {
-			switch name, value, _ := strings.Cut(field, "="); strings.TrimSpace(name) {
-			case "r":
-				key = value
-			case "u":
-				user = value
-			case "m":
-				mode = strings.TrimSpace(value)
-			}
-		}
-		key = cmp.Or(key, user)
+		mode, key = parseAccessControl(fields)
 	} else if before, after, ok := strings.Cut(id, ":"); ok {
 		mode, key = before, after
 	}
@@ -48,4 +36,22 @@ func streamKey(id string) (string, error) {
 		return "", errNoKey
 	}
 	return key, nil
+}
+
+// parseAccessControl reads the fields of the access control syntax, such as "r=KEY,m=publish".
+func parseAccessControl(fields string) (mode, key string) {
+	mode = "publish"
+	var resource, user string
+	for field := range strings.SplitSeq(fields, ",") {
+		name, value, _ := strings.Cut(field, "=")
+		switch strings.TrimSpace(name) {
+		case "r":
+			resource = value
+		case "u":
+			user = value
+		case "m":
+			mode = strings.TrimSpace(value)
+		}
+	}
+	return mode, cmp.Or(resource, user)
 }

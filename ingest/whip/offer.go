@@ -91,31 +91,46 @@ func (o *offer) reorderDelay() time.Duration {
 // pion answers with exactly those. It accepts either all layers or none, because OBS gives up if a
 // layer is missing.
 func acceptSimulcast(kind pion.RTPCodecType, m *sdp.MediaDescription) (rids []string, err error) {
-	hasRIDExtension := false // packets carry the ID of their layer
-	for _, a := range m.Attributes {
-		fields := strings.Split(a.Value, " ")
-		switch {
-		case len(fields) < 2:
-		case a.Key == "extmap" && fields[1] == sdp.SDESRTPStreamIDURI:
-			hasRIDExtension = true
-		case a.Key == "rid" && fields[1] == "send":
-			if fields[0] == "" || slices.Contains(rids, fields[0]) {
-				return nil, httpError(http.StatusBadRequest, "every simulcast layer must have its own rid")
-			}
-			rids = append(rids, fields[0])
-			if len(rids) > maxLayers {
-				message := fmt.Sprintf("the offer may have at most %d simulcast layers", maxLayers)
-				return nil, httpError(http.StatusUnprocessableEntity, message)
-			}
-		}
+	rids, err = offeredRIDs(m)
+	if err != nil {
+		return nil, err
 	}
-	if _, offered := m.Attribute("simulcast"); !offered || !hasRIDExtension || len(rids) == 0 || kind != pion.RTPCodecTypeVideo {
+	_, offersSimulcast := m.Attribute("simulcast")
+	isUsable := offersSimulcast && len(rids) > 0 && slices.ContainsFunc(m.Attributes, isRIDExtension)
+	if !isUsable || kind != pion.RTPCodecTypeVideo {
 		// A client whose simulcast is not accepted sends its first layer.
 		m.Attributes = slices.DeleteFunc(m.Attributes, func(a sdp.Attribute) bool { return a.Key == "simulcast" || a.Key == "rid" })
 		return nil, nil
 	}
 	m.WithValueAttribute("msid", "whip video") // pion ignores the layers of a track without an msid
 	return rids, nil
+}
+
+// offeredRIDs returns the IDs of the layers that a track offers to send, as in "a=rid:high send".
+func offeredRIDs(m *sdp.MediaDescription) (rids []string, err error) {
+	for _, a := range m.Attributes {
+		fields := strings.Split(a.Value, " ")
+		if a.Key != "rid" || len(fields) < 2 || fields[1] != "send" {
+			continue
+		}
+		rid := fields[0]
+		if rid == "" || slices.Contains(rids, rid) {
+			return nil, httpError(http.StatusBadRequest, "every simulcast layer must have its own rid")
+		}
+		rids = append(rids, rid)
+		if len(rids) > maxLayers {
+			message := fmt.Sprintf("the offer may have at most %d simulcast layers", maxLayers)
+			return nil, httpError(http.StatusUnprocessableEntity, message)
+		}
+	}
+	return rids, nil
+}
+
+// isRIDExtension reports whether an attribute declares the RTP header extension in which packets
+// carry the ID of their layer.
+func isRIDExtension(a sdp.Attribute) bool {
+	fields := strings.Split(a.Value, " ")
+	return a.Key == "extmap" && len(fields) >= 2 && fields[1] == sdp.SDESRTPStreamIDURI
 }
 
 // chooseCodec returns the first supported codec in the client's order of preference.
@@ -132,7 +147,9 @@ func chooseCodec(kind pion.RTPCodecType, m *sdp.MediaDescription) (offeredTrack,
 		name, _, _ := strings.Cut(formatAttribute(m, "rtpmap", id), "/")
 		offered := offeredTrack{kind: kind, codec: pion.RTPCodecParameters{PayloadType: pion.PayloadType(payloadType)}}
 		capability := &offered.codec.RTPCodecCapability
-		capability.MimeType, capability.ClockRate, capability.SDPFmtpLine = kind.String()+"/"+name, 90000, formatAttribute(m, "fmtp", id)
+		capability.MimeType = kind.String() + "/" + name
+		capability.ClockRate = 90000 // of all video codecs
+		capability.SDPFmtpLine = formatAttribute(m, "fmtp", id)
 		switch strings.ToLower(capability.MimeType) {
 		case "video/h264":
 			offered.format = &format.H264{PacketizationMode: 1} // also reads mode 0
@@ -141,7 +158,9 @@ func chooseCodec(kind pion.RTPCodecType, m *sdp.MediaDescription) (offeredTrack,
 		case "video/av1":
 			offered.format = &format.AV1{}
 		case "audio/opus":
-			offered.format, capability.ClockRate, capability.Channels = &format.Opus{ChannelCount: 2}, 48000, 2
+			offered.format = &format.Opus{ChannelCount: 2}
+			capability.ClockRate = 48000
+			capability.Channels = 2
 		default:
 			// If no codec is supported, the rejection names the one that the client prefers.
 			if i == 0 && len(name) <= maxCodecName {
@@ -177,12 +196,21 @@ func addPreferences(answer []byte) ([]byte, error) {
 			preferences = opusPreferences
 		}
 		for i, a := range m.Attributes {
-			for preference := range strings.SplitSeq(preferences, ";") {
-				if name, _, _ := strings.Cut(preference, "="); a.Key == "fmtp" && !strings.Contains(a.Value, ";"+name+"=") {
-					m.Attributes[i].Value += ";" + preference
-				}
+			if a.Key == "fmtp" {
+				m.Attributes[i].Value += missingPreferences(a.Value, preferences)
 			}
 		}
 	}
 	return d.Marshal()
+}
+
+// missingPreferences returns the preferences that an fmtp value lacks, each after a semicolon.
+func missingPreferences(fmtp, preferences string) (missing string) {
+	for preference := range strings.SplitSeq(preferences, ";") {
+		name, _, _ := strings.Cut(preference, "=")
+		if !strings.Contains(fmtp, ";"+name+"=") {
+			missing += ";" + preference
+		}
+	}
+	return missing
 }

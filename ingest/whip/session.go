@@ -161,38 +161,45 @@ func (sess *session) addTrack(t offeredTrack, first *rtp.Track) error {
 
 // readTrack forwards a track's packets and sender reports until the connection closes.
 func (sess *session) readTrack(remote *pion.TrackRemote, receiver *pion.RTPReceiver) {
-	id, readRTCP := trackID{remote.Kind(), remote.RID()}, receiver.ReadRTCP
-	if id.rid != "" {
-		readRTCP = func() ([]rtcp.Packet, interceptor.Attributes, error) { return receiver.ReadSimulcastRTCP(id.rid) }
-	}
-	forward := func(in trackPacket) {
-		in.track, in.at = id, time.Now()
-		select {
-		case sess.input <- in:
-		case <-sess.ctx.Done():
-		}
-	}
+	id := trackID{kind: remote.Kind(), rid: remote.RID()}
 	var reports sync.WaitGroup
 	defer reports.Wait()
-	reports.Go(func() {
-		for failures := 0; failures < maxReadFailures; {
-			packets, _, err := readRTCP()
-			failures++
-			if err == nil {
-				failures = 0
-			}
-			for _, packet := range packets {
-				if report, ok := packet.(*rtcp.SenderReport); ok && report.SSRC == uint32(remote.SSRC()) {
-					forward(trackPacket{report: report})
-				}
-			}
-		}
-	})
+	reports.Go(func() { sess.readSenderReports(id, remote, receiver) })
 	for failures := 0; failures < maxReadFailures; failures++ {
 		if packet, _, err := remote.ReadRTP(); err == nil {
 			failures = 0
-			forward(trackPacket{packet: packet})
+			sess.forward(trackPacket{track: id, packet: packet})
 		}
+	}
+}
+
+// readSenderReports forwards a track's sender reports until the connection closes.
+func (sess *session) readSenderReports(id trackID, remote *pion.TrackRemote, receiver *pion.RTPReceiver) {
+	readRTCP := receiver.ReadRTCP
+	if id.rid != "" {
+		readRTCP = func() ([]rtcp.Packet, interceptor.Attributes, error) { return receiver.ReadSimulcastRTCP(id.rid) }
+	}
+	for failures := 0; failures < maxReadFailures; {
+		packets, _, err := readRTCP()
+		if err != nil {
+			failures++
+		} else {
+			failures = 0
+		}
+		for _, packet := range packets {
+			if report, ok := packet.(*rtcp.SenderReport); ok && report.SSRC == uint32(remote.SSRC()) {
+				sess.forward(trackPacket{track: id, report: report})
+			}
+		}
+	}
+}
+
+// forward sets a packet's arrival time and queues it for receive. It blocks while the queue is full.
+func (sess *session) forward(in trackPacket) {
+	in.at = time.Now()
+	select {
+	case sess.input <- in:
+	case <-sess.ctx.Done():
 	}
 }
 
@@ -289,7 +296,8 @@ func (sess *session) requestKeyframe() {
 	bitRate := &rtcp.ReceiverEstimatedMaximumBitrate{Bitrate: bitRateShare * float32(sess.server.opts.MaxBitRate)}
 	for id, t := range sess.tracks {
 		if id.kind == pion.RTPCodecTypeVideo && t.seen {
-			packets, bitRate.SSRCs = append(packets, &rtcp.PictureLossIndication{MediaSSRC: t.ssrc}), append(bitRate.SSRCs, t.ssrc)
+			packets = append(packets, &rtcp.PictureLossIndication{MediaSSRC: t.ssrc})
+			bitRate.SSRCs = append(bitRate.SSRCs, t.ssrc)
 		}
 	}
 	if len(bitRate.SSRCs) > 0 {
