@@ -127,41 +127,54 @@ func (c *Catalog) Cutoff(ctx context.Context, uuid string) (Cutoff, error) {
 		}
 		cut.firstBuffered = cut.audienceStart
 		cut.firstRecorded = max(cut.firstRecorded, cut.audienceStart)
-		// If an earlier session's replay was deleted, trimmed or restricted, viewers must not see
-		// that media by rewinding the stream. The stream then starts at the next session's first
-		// segment.
-		for _, r := range replays {
-			if r.withdrawn() {
-				cut.firstBuffered = max(cut.firstBuffered, r.nextSegment)
-			}
-			if r.deleted() || r.restricted { // a trim is already applied when a recording is read
-				cut.firstRecorded = max(cut.firstRecorded, r.nextSegment)
-			}
-		}
-		end, err := lastBroadcastEnd(ctx, q, v.ID)
-		switch {
-		case isNotFound(err):
-			// The ends of broadcasts are not recorded until a rolling upgrade completes. Assume
-			// that any privacy change came after the broadcast ended, unless the stream has become
-			// its own replay.
-			cut.withholdEnded = v.IsLive && v.Access > 0
-		case err != nil:
+		cut.withholdSegments(replays)
+		if err := cut.withholdBroadcasts(ctx, q, &v, replays); err != nil {
 			return Cutoff{}, err
-		// Withhold the last broadcast too if the privacy or passwords have changed since it ended,
-		// if a new broadcast is running, or if its replay was withdrawn.
-		case v.Access != end.accessVersion, v.IsLive && v.State == Published, len(replays) > 0 && replays[0].withdrawn():
-			cut.lastWithheld = end.last
-		default:
-			cut.lastWithheld = end.previous
-		}
-		// With a safety delay, the last ended broadcast stays available while the next one runs,
-		// unless the audience has changed or its replay was withdrawn.
-		cut.lastWithheldDelayed = cut.lastWithheld
-		if v.OnAir() && v.Access == end.accessVersion && previousReplayIntact(replays) {
-			cut.lastWithheldDelayed = end.previous
 		}
 		return cut, nil
 	})
+}
+
+// withholdSegments raises the first segments that may be served. If an earlier session's replay was
+// deleted, trimmed or restricted, viewers must not see that media by rewinding the stream. The
+// stream then starts at the next session's first segment.
+func (c *Cutoff) withholdSegments(replays []replayStatus) {
+	for _, r := range replays {
+		if r.withdrawn() {
+			c.firstBuffered = max(c.firstBuffered, r.nextSegment)
+		}
+		if r.deleted() || r.restricted { // a trim is already applied when a recording is read
+			c.firstRecorded = max(c.firstRecorded, r.nextSegment)
+		}
+	}
+}
+
+// withholdBroadcasts sets which of a stream's ended broadcasts are withheld.
+func (c *Cutoff) withholdBroadcasts(ctx context.Context, q state.Querier, v *Video, replays []replayStatus) error {
+	end, err := lastBroadcastEnd(ctx, q, v.ID)
+	accessChanged := v.Access != end.accessVersion // the privacy or passwords, since the last broadcast ended
+	isRunningAgain := v.IsLive && v.State == Published
+	lastReplayWithdrawn := len(replays) > 0 && replays[0].withdrawn()
+	switch {
+	case isNotFound(err):
+		// The ends of broadcasts are not recorded until a rolling upgrade completes. Assume that
+		// any privacy change came after the broadcast ended, unless the stream has become its own
+		// replay.
+		c.withholdEnded = v.IsLive && v.Access > 0
+	case err != nil:
+		return err
+	case accessChanged || isRunningAgain || lastReplayWithdrawn:
+		c.lastWithheld = end.last
+	default: // viewers may still play the last seconds of the last broadcast
+		c.lastWithheld = end.previous
+	}
+	// With a safety delay, the last ended broadcast stays available while the next one runs, unless
+	// the audience has changed or its replay was withdrawn.
+	c.lastWithheldDelayed = c.lastWithheld
+	if v.OnAir() && !accessChanged && previousReplayIntact(replays) {
+		c.lastWithheldDelayed = end.previous
+	}
+	return nil
 }
 
 // talksCutoff reads the fields of a Cutoff that depend on a conference's talks: where the current

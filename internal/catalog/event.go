@@ -338,21 +338,7 @@ func (c *Catalog) putRemoteSchedules(ctx context.Context, videos []Video) error 
 		if !videos[i].IsLive || videos[i].Remote == nil {
 			continue
 		}
-		starts := slices.DeleteFunc(slices.Clone(videos[i].Remote.Schedules), func(t time.Time) bool { return !ValidStartTime(t) })
-		slices.SortFunc(starts, time.Time.Compare)
-		same := func(a, b time.Time) bool { return a.UnixMilli() == b.UnixMilli() }
-		starts = slices.CompactFunc(starts, same)
-		starts = starts[:min(len(starts), MaxSchedules)]
-
-		// Look the video up by URL, because a remote instance could claim a local stream's UUID.
-		stored, err := c.VideoElsewhere(ctx, videos[i].Remote.URL)
-		var old Event
-		if err == nil {
-			old, err = c.Event(ctx, stored.UUID)
-		}
-		if err == nil && !slices.EqualFunc(starts, old.Schedules, same) {
-			err = c.UpdateEvent(ctx, stored.UUID, EventChange{Schedules: &starts})
-		}
+		err := c.putStartTimes(ctx, videos[i].Remote.URL, usableStartTimes(videos[i].Remote.Schedules))
 		// Skip a video that is no longer stored, and a cluster that does not support start times yet.
 		if ignoreNotFound(err) != nil && !errors.Is(err, state.ErrNotYet) {
 			return err
@@ -360,3 +346,30 @@ func (c *Catalog) putRemoteSchedules(ctx context.Context, videos []Video) error 
 	}
 	return nil
 }
+
+// putStartTimes stores the start times of the remote stream with an ActivityPub ID, if they differ.
+func (c *Catalog) putStartTimes(ctx context.Context, url string, starts []time.Time) error {
+	// Look the video up by URL, because a remote instance could claim a local stream's UUID.
+	stored, err := c.VideoElsewhere(ctx, url)
+	if err != nil {
+		return err
+	}
+	old, err := c.Event(ctx, stored.UUID)
+	if err != nil {
+		return err
+	}
+	if slices.EqualFunc(starts, old.Schedules, isSameMillisecond) {
+		return nil
+	}
+	return c.UpdateEvent(ctx, stored.UUID, EventChange{Schedules: &starts})
+}
+
+// usableStartTimes returns the first MaxSchedules valid start times, sorted and without duplicates.
+func usableStartTimes(all []time.Time) []time.Time {
+	starts := slices.DeleteFunc(slices.Clone(all), func(t time.Time) bool { return !ValidStartTime(t) })
+	slices.SortFunc(starts, time.Time.Compare)
+	starts = slices.CompactFunc(starts, isSameMillisecond)
+	return starts[:min(len(starts), MaxSchedules)]
+}
+
+func isSameMillisecond(a, b time.Time) bool { return a.UnixMilli() == b.UnixMilli() }

@@ -5,7 +5,6 @@ import (
 	"encoding/json"
 	"fmt"
 	"slices"
-	"strconv"
 	"strings"
 	"time"
 
@@ -157,6 +156,19 @@ type class struct {
 	id, count int64
 }
 
+func (c class) state() VideoState { return VideoState(c.id % 256 / 4) }
+func (c class) isLive() bool      { return c.id&2 != 0 }
+func (c class) nsfw() bool        { return c.id&1 != 0 }
+func (c class) isRemote() bool    { return Privacy(c.id/256) == RemotePublic }
+
+// privacy returns the privacy setting under which the class's videos are listed.
+func (c class) privacy() Privacy {
+	if c.isRemote() {
+		return Public // the video is public on its origin instance
+	}
+	return Privacy(c.id / 256)
+}
+
 // Videos returns a page of the videos that match f, and the total number of matches. Ties are
 // broken by ID, so in a descending sort the later video comes first. It returns ErrInvalid for an
 // unknown sort key.
@@ -241,7 +253,13 @@ func (l *lister) resolveScope() (listScope *scope, isOwner bool, err error) {
 	if f.OrCrew != "" {
 		return l.crewScope()
 	}
-	// Find the account or channel, provided that all the given criteria agree.
+	return l.singleOwnerScope()
+}
+
+// singleOwnerScope returns the scope of the one account or channel that matches all of the filter's
+// Account, Channel and OwnedBy. The scope is nil if there is none.
+func (l *lister) singleOwnerScope() (listScope *scope, isOwner bool, err error) {
+	f := &l.filter
 	from, args := ` FROM account a`, []any{}
 	columns := `SELECT ?, a.id, COALESCE(a.user_id, 0)`
 	args = append(args, tallyAccount)
@@ -315,23 +333,6 @@ func (l *lister) channelScope() (listScope *scope, isOwner bool, err error) {
 
 // classes returns the scope's classes that match the filter and that the viewer may list.
 func (l *lister) classes(listScope scope, isOwner bool) ([]class, error) {
-	f := &l.filter
-	states := f.States
-	if len(states) == 0 {
-		states = []VideoState{Published}
-	}
-	listable := []Privacy{Public}
-	if f.Viewer.LoggedIn {
-		listable = append(listable, Internal)
-	}
-	mayListAll := f.Viewer.moderates() || isOwner
-	privacies := f.Privacies
-	if len(privacies) == 0 {
-		privacies = listable
-		if isOwner {
-			privacies = []Privacy{Public, Unlisted, Private, Internal, PasswordProtected}
-		}
-	}
 	owners := listScope.channelIDs
 	if owners == nil {
 		owners = []int64{listScope.id}
@@ -343,24 +344,47 @@ func (l *lister) classes(listScope scope, isOwner bool) ([]class, error) {
 	if err != nil {
 		return nil, err
 	}
+	privacies := l.filter.listedPrivacies(isOwner)
 	return slices.DeleteFunc(all, func(c class) bool {
-		// Unpack the class (see tables).
-		privacy, videoState, isLive, nsfw := Privacy(c.id/256), VideoState(c.id%256/4), c.id&2 != 0, c.id&1 != 0
-		remote := privacy == RemotePublic
-		if remote {
-			privacy = Public // the video is public on its origin instance
-		}
-		// Drop the class if it is on the wrong side of the local or remote filter. A host implies
-		// remote.
-		if remote && f.Locality == LocalOnly || !remote && (f.Locality == RemoteOnly || f.Host != "") {
-			return true
-		}
-		// Drop it if its privacy was not requested, or if the viewer may not list that privacy.
-		if !slices.Contains(privacies, privacy) || !mayListAll && !slices.Contains(listable, privacy) {
-			return true
-		}
-		return !slices.Contains(states, videoState) || f.IsLive != nil && *f.IsLive != isLive || f.NSFW != nil && *f.NSFW != nsfw
+		return !slices.Contains(privacies, c.privacy()) || !l.filter.matchesClass(c)
 	}), nil
+}
+
+// listedPrivacies returns the privacy settings that the filter requests and the viewer may list.
+func (f *VideoFilter) listedPrivacies(isOwner bool) []Privacy {
+	listable := []Privacy{Public}
+	if f.Viewer.LoggedIn {
+		listable = append(listable, Internal)
+	}
+	if len(f.Privacies) == 0 {
+		if isOwner {
+			return []Privacy{Public, Unlisted, Private, Internal, PasswordProtected}
+		}
+		return listable
+	}
+	if f.Viewer.moderates() || isOwner {
+		return f.Privacies
+	}
+	return slices.DeleteFunc(listable, func(p Privacy) bool { return !slices.Contains(f.Privacies, p) })
+}
+
+// matchesClass reports whether a class meets the filter's criteria other than privacy.
+func (f *VideoFilter) matchesClass(c class) bool {
+	onlyRemote := f.Locality == RemoteOnly || f.Host != ""
+	switch {
+	case f.Locality == LocalOnly && c.isRemote():
+		return false
+	case onlyRemote && !c.isRemote():
+		return false
+	case f.IsLive != nil && *f.IsLive != c.isLive():
+		return false
+	case f.NSFW != nil && *f.NSFW != c.nsfw():
+		return false
+	}
+	if len(f.States) == 0 {
+		return c.state() == Published
+	}
+	return slices.Contains(f.States, c.state())
 }
 
 // mutedAccounts returns the IDs of the muted accounts. For a muted host, it includes each of the
@@ -389,163 +413,4 @@ func (l *lister) notMutedCondition() string {
 		return ""
 	}
 	return ` AND v.account_id NOT IN (` + sqlIntList(l.mutedAccountIDs) + `)`
-}
-
-// indexScanRatio decides between two query plans. If at least one in indexScanRatio videos matches,
-// a list scans the sort's index over all videos. Otherwise it selects the matches and sorts them.
-const indexScanRatio = 16
-
-// listClasses returns a page of video IDs and the total, for a filter that needs no conditions
-// other than the classes. The total comes from the tally table, and each class can be read in order
-// from an index.
-func (l *lister) listClasses(listScope scope, classes []class) ([]int64, int, error) {
-	limit, offset := Page{l.filter.Start, l.filter.Count}.limits()
-	total := 0
-	for _, c := range classes {
-		total += int(c.count)
-	}
-	// The tally still counts the videos of muted accounts, so subtract them.
-	if len(l.mutedAccountIDs) > 0 {
-		n, err := queryOne(l.ctx, l.q, "video IDs", state.ScanColumn[int],
-			`SELECT COALESCE(SUM(n), 0) FROM tally WHERE kind = ? AND of IN (`+sqlIntList(l.mutedAccountIDs)+`)
-			AND class IN (`+sqlClassList(classes)+`)`, tallyAccount)
-		if err != nil {
-			return nil, 0, err
-		}
-		total -= n
-	}
-	if offset >= total {
-		return nil, total, nil
-	}
-	condition, index := listScope.condition()
-	condition += l.notMutedCondition()
-	// Choose an index. The scope's own index is ordered by publication date. For any other order,
-	// use the sort key's index if the scope contains a large enough share of all videos.
-	indexIsOrdered := l.sort == byPublished && listScope.channelIDs == nil
-	if !indexIsOrdered {
-		allVideos := int64(total)
-		if listScope.kind != tallyAll {
-			var err error
-			if allVideos, err = l.countAll(classes); err != nil {
-				return nil, 0, err
-			}
-		}
-		if int64(total)*indexScanRatio >= allVideos {
-			index, indexIsOrdered = l.sort.index, true
-		}
-	}
-	from := ` FROM video v INDEXED BY ` + index + ` WHERE v.class`
-	limitClause := fmt.Sprintf(` LIMIT %d OFFSET %d`, limit, offset)
-	if !indexIsOrdered {
-		query := `SELECT v.id` + from + ` IN (` + sqlClassList(classes) + `)` + condition + l.order() + limitClause
-		ids, err := list(l.ctx, l.q, "a list of videos", state.ScanColumn[int64], query)
-		return ids, total, err
-	}
-	// SQLite merges the ordered index scans of the classes, and stops at the end of the page.
-	subqueries := make([]string, len(classes))
-	for i, c := range classes {
-		subqueries[i] = fmt.Sprintf(`SELECT v.id AS id, %s AS s%s = %d%s`, l.sort.column+l.sort.collate, from, c.id, condition)
-	}
-	var sortValue any
-	ids, err := list(l.ctx, l.q, "a list of videos", func(s scanner) (id int64, err error) {
-		err = s.Scan(&id, &sortValue)
-		return id, err
-	}, strings.Join(subqueries, ` UNION ALL `)+` ORDER BY s`+l.sort.collate+l.direction+`, id`+l.direction+limitClause)
-	return ids, total, err
-}
-
-// order returns the ORDER BY clause, with the ID as a tie-breaker.
-func (l *lister) order() string {
-	return ` ORDER BY ` + l.sort.column + l.sort.collate + l.direction + `, v.id` + l.direction
-}
-
-// countAll counts all videos in the classes, ignoring the scope.
-func (l *lister) countAll(classes []class) (n int64, err error) {
-	return queryOne(l.ctx, l.q, "video IDs", state.ScanColumn[int64],
-		`SELECT COALESCE(SUM(n), 0) FROM tally WHERE kind = 0 AND of = 0 AND class IN (`+sqlClassList(classes)+`)`)
-}
-
-// sqlClassList formats the IDs of classes as an SQL list.
-func sqlClassList(classes []class) string {
-	all := make([]int64, len(classes))
-	for i, c := range classes {
-		all[i] = c.id
-	}
-	return sqlIntList(all)
-}
-
-// sqlIntList formats integers as an SQL list.
-func sqlIntList(all []int64) string {
-	texts := make([]string, len(all))
-	for i, n := range all {
-		texts[i] = strconv.FormatInt(n, 10)
-	}
-	return strings.Join(texts, ", ")
-}
-
-// listMatching returns a page of video IDs and the total, for the videos in the classes that also
-// satisfy the extra conditions.
-func (l *lister) listMatching(listScope scope, classes []class, extra conditions) ([]int64, int, error) {
-	limit, offset := Page{l.filter.Start, l.filter.Count}.limits()
-	scopeCondition, _ := listScope.condition()
-	scopeCondition += l.notMutedCondition()
-	classColumn := `v.class`
-	if len(l.filter.UUIDs) > 0 {
-		classColumn = `+v.class` // otherwise SQLite scans every video of the classes, instead of looking up the UUIDs
-	}
-	whereClause := ` WHERE ` + classColumn + ` IN (` + sqlClassList(classes) + `)` + scopeCondition + extra.where
-	onlyColumnConditions := extra.from == "" && l.filter.Search == "" && len(l.filter.UUIDs) == 0
-	if onlyColumnConditions && listScope.kind == tallyAll && l.sort.index != "" {
-		return l.listFiltered(classes, whereClause, extra.args)
-	}
-	from := ` FROM ` + extra.from + `video v` + whereClause
-	order := l.order()
-	if extra.ranksByName && strings.TrimPrefix(l.filter.Sort, "-") == "match" {
-		order = ` ORDER BY found.named DESC, v.published DESC, v.id DESC`
-	}
-	if extra.bounded { // with few matches, reading all IDs is cheaper than a window function
-		all, err := list(l.ctx, l.q, "a list of videos", state.ScanColumn[int64], `SELECT v.id`+from+order, extra.args...)
-		return all[min(offset, len(all)):min(offset+limit, len(all))], len(all), err
-	}
-	// Count the matches in the same query, because running the search twice would double the cost.
-	total := 0
-	found, err := list(l.ctx, l.q, "a list of videos", func(s scanner) (id int64, err error) {
-		err = s.Scan(&id, &total)
-		return id, err
-	}, `SELECT v.id, count(*) OVER ()`+from+order+fmt.Sprintf(` LIMIT %d OFFSET %d`, limit, offset), extra.args...)
-	if err != nil {
-		return found, total, err
-	}
-	if len(found) > 0 || offset == 0 {
-		return found, total, nil
-	}
-	// The page is past the end of the list, so no row carried the count.
-	total, err = queryOne(l.ctx, l.q, "the number of videos", state.ScanColumn[int], `SELECT count(*)`+from, extra.args...)
-	return nil, total, err
-}
-
-// listFiltered lists the videos that satisfy conditions on columns of the video table. Such
-// conditions can match most videos, and counting them with a window function would sort every
-// match. A separate count query needs no sorting. If many videos match, scanning the sort key's
-// index then fills the page after a few rows.
-func (l *lister) listFiltered(classes []class, whereClause string, args []any) ([]int64, int, error) {
-	limit, offset := Page{l.filter.Start, l.filter.Count}.limits()
-	total, err := queryOne(l.ctx, l.q, "the number of videos", state.ScanColumn[int], `SELECT count(*) FROM video v`+whereClause, args...)
-	if err != nil {
-		return nil, total, err
-	}
-	if offset >= total {
-		return nil, total, nil
-	}
-	var videosInClasses int64
-	for _, c := range classes {
-		videosInClasses += c.count
-	}
-	query := `SELECT v.id FROM video v`
-	if int64(total)*indexScanRatio >= videosInClasses {
-		query += ` INDEXED BY ` + l.sort.index
-	}
-	limitClause := fmt.Sprintf(` LIMIT %d OFFSET %d`, limit, offset)
-	found, err := list(l.ctx, l.q, "a list of videos", state.ScanColumn[int64], query+whereClause+l.order()+limitClause, args...)
-	return found, total, err
 }

@@ -10,7 +10,6 @@ import (
 	"time"
 
 	"shoal/cluster/state"
-	"shoal/internal/media"
 )
 
 // maxWaitingStreams limits an account's waiting streams. It is enough to schedule a daily stream
@@ -166,28 +165,8 @@ func (cmd createLive) Apply(tx *state.Tx) (any, error) {
 	if isRepeat {
 		return existing, nil
 	}
-	taken, err := keyTaken(tx, cmd.Key, 0) // 0 exempts no stream from the check
-	if err != nil {
+	if err := cmd.checkAllowed(tx, &channel.Account); err != nil {
 		return nil, err
-	}
-	if taken {
-		return nil, ErrKeyTaken
-	}
-	full, err := tooManyWaiting(tx, channel.Account.ID)
-	if err != nil {
-		return nil, err
-	}
-	if full {
-		return nil, ErrLimitWaiting
-	}
-	if cmd.SaveReplay {
-		full, err := quotaExhausted(tx, channel.Account.UserID)
-		if err != nil {
-			return nil, err
-		}
-		if full {
-			return nil, ErrQuota
-		}
 	}
 	v := Video{
 		UUID: cmd.UUID, Name: cmd.Name, Description: cmd.Description, Support: cmd.Support, Category: cmd.Category, Licence: cmd.Licence,
@@ -210,6 +189,28 @@ func (cmd createLive) Apply(tx *state.Tx) (any, error) {
 		return nil, err
 	}
 	return videoByUUID(ctx, tx, cmd.UUID)
+}
+
+// checkAllowed returns ErrKeyTaken, ErrLimitWaiting or ErrQuota if the account cannot have the stream.
+func (cmd createLive) checkAllowed(tx *state.Tx, owner *Account) error {
+	taken, err := keyTaken(tx, cmd.Key, 0) // 0 exempts no stream from the check
+	if err != nil {
+		return err
+	}
+	if taken {
+		return ErrKeyTaken
+	}
+	full, err := tooManyWaiting(tx, owner.ID)
+	if err != nil {
+		return err
+	}
+	if full {
+		return ErrLimitWaiting
+	}
+	if !cmd.SaveReplay {
+		return nil
+	}
+	return requireQuotaLeft(tx, owner.UserID)
 }
 
 // findExisting returns the stream that an earlier attempt of this command created, if any. It
@@ -265,6 +266,18 @@ func tooManyWaiting(tx *state.Tx, account int64) (full bool, err error) {
 	return full, nil
 }
 
+// requireQuotaLeft returns ErrQuota if a user's total or daily quota is used up.
+func requireQuotaLeft(tx *state.Tx, userID int64) error {
+	full, err := quotaExhausted(tx, userID)
+	if err != nil {
+		return err
+	}
+	if full {
+		return ErrQuota
+	}
+	return nil
+}
+
 // quotaExhausted reports whether a user's total or daily quota is used up.
 func quotaExhausted(tx *state.Tx, userID int64) (bool, error) {
 	if userID == 0 { // the instance's own account has no user, and no quota
@@ -279,7 +292,9 @@ func quotaExhausted(tx *state.Tx, userID int64) (bool, error) {
 		return false, nil // skip the costly sum over the user's recordings
 	}
 	total, today, err := usedBytes(ctx, tx, userID, tx.Now())
-	return u.Quota != Unlimited && total >= u.Quota || u.DailyQuota != Unlimited && today >= u.DailyQuota, err
+	isTotalUsedUp := u.Quota != Unlimited && total >= u.Quota
+	isDailyUsedUp := u.DailyQuota != Unlimited && today >= u.DailyQuota
+	return isTotalUsedUp || isDailyUsedUp, err
 }
 
 // updateLive is the Raft command that changes a stream's live settings. UpdateLive proposes it as a
@@ -347,12 +362,8 @@ func (u updateLive) Apply(tx *state.Tx) (any, error) {
 		}
 	}
 	if l.SaveReplay && !v.Live.SaveReplay {
-		full, err := quotaExhausted(tx, v.Channel.Account.UserID)
-		if err != nil {
+		if err := requireQuotaLeft(tx, v.Channel.Account.UserID); err != nil {
 			return nil, err
-		}
-		if full {
-			return nil, ErrQuota
 		}
 	}
 	if _, err := tx.Exec(`UPDATE live SET permanent = ?, save_replay = ?,
@@ -385,82 +396,4 @@ func touchVideo(tx *state.Tx, v *Video) (any, error) {
 		return nil, err
 	}
 	return videoByUUID(context.Background(), tx, v.UUID)
-}
-
-// rotateKey is the Raft command behind RotateKey.
-type rotateKey struct {
-	UUID string `json:"uuid"`
-	Key  string `json:"key"`
-}
-
-func (rotateKey) Kind() string { return "catalog.live.rotate-key/1" }
-
-// RotateKey gives a stream a new key, which invalidates the old one immediately. It can return
-// ErrNotFound or ErrDeclared.
-func (c *Catalog) RotateKey(ctx context.Context, uuid string) (Video, error) {
-	return state.Do[Video](ctx, c.proposer, rotateKey{uuid, newKey()})
-}
-
-// RotateKeys replaces a channel's stream keys, except those from a configuration file. It returns the
-// streams that have a new key.
-func (c *Catalog) RotateKeys(ctx context.Context, channel int64) (rotated []media.LiveID, err error) {
-	uuids, err := state.Get(ctx, c.reader, func(q state.Querier) ([]string, error) {
-		return state.List(ctx, q, "streams", state.ScanColumn[string], `SELECT v.uuid FROM live l JOIN video v ON v.id = l.video_id
-			WHERE l.key <> '' AND l.declared = '' AND v.channel_id = ? ORDER BY v.id`, channel)
-	})
-	if err != nil {
-		return nil, err
-	}
-	for _, uuid := range uuids {
-		// A stream may have been deleted meanwhile.
-		if _, err := c.RotateKey(ctx, uuid); IgnoreNotFound(err) != nil {
-			return rotated, err
-		}
-		rotated = append(rotated, media.LiveID(uuid))
-	}
-	// An ended one-time stream could continue with its old key, so prevent that too.
-	return rotated, c.ForgetEndedStreams(ctx, channel)
-}
-
-func (r rotateKey) Apply(tx *state.Tx) (any, error) {
-	v, err := liveByUUID(tx, r.UUID)
-	if err != nil {
-		return nil, err
-	}
-	if v.Live.Declared {
-		return nil, ErrDeclared
-	}
-	taken, err := keyTaken(tx, r.Key, v.ID)
-	if err != nil {
-		return nil, err
-	}
-	if taken {
-		return nil, ErrKeyTaken
-	}
-	if _, err := tx.Exec(`UPDATE live SET key = ?, key_hash = ? WHERE video_id = ?`, r.Key, keyHash(r.Key), v.ID); err != nil {
-		return nil, err
-	}
-	return touchVideo(tx, &v)
-}
-
-// LiveByKey returns the stream with a stream key, or ErrNotFound. It does not check whether
-// publishing is allowed; see BeginSession.
-func (c *Catalog) LiveByKey(ctx context.Context, key string) (Video, error) {
-	if key == "" {
-		return Video{}, ErrNotFound
-	}
-	// Look up only the UUID, so that rejecting a wrong key is cheap. For a valid key, the stream's
-	// other fields come from the cache of Catalog.Video.
-	uuid, err := state.Get(ctx, c.reader, func(q state.Querier) (string, error) {
-		return queryOne(ctx, q, "stream by key", state.ScanColumn[string],
-			`SELECT v.uuid FROM live l JOIN video v ON v.id = l.video_id WHERE l.key_hash = ?`, keyHash(key))
-	})
-	if err != nil {
-		return Video{}, err
-	}
-	v, err := c.Video(ctx, uuid)
-	if err == nil && (v.Live == nil || v.Live.Key != key) {
-		err = ErrNotFound // the key changed between the two reads
-	}
-	return v, err
 }

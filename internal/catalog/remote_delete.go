@@ -54,23 +54,7 @@ func (dropRemote) Kind() string { return "catalog.elsewhere.drop/1" }
 // DropElsewhere deletes the remote videos with the given ActivityPub IDs, and returns how many
 // existed. The caller must check that the deletion is authorized.
 func (c *Catalog) DropElsewhere(ctx context.Context, urls ...string) (deleted int, err error) {
-	stored, err := state.Get(ctx, c.reader, func(q state.Querier) (stored []string, err error) {
-		hasRemote, err := hasRemoteVideos(ctx, q)
-		if err != nil {
-			return nil, err
-		}
-		if !hasRemote {
-			return nil, nil
-		}
-		for _, u := range urls {
-			if _, err := remoteVideoByURL(ctx, q, u); err == nil {
-				stored = append(stored, u)
-			} else if !isNotFound(err) {
-				return nil, err
-			}
-		}
-		return stored, nil
-	})
+	stored, err := state.Get(ctx, c.reader, func(q state.Querier) ([]string, error) { return storedRemoteURLs(ctx, q, urls) })
 	if err != nil {
 		return 0, err
 	}
@@ -82,6 +66,28 @@ func (c *Catalog) DropElsewhere(ctx context.Context, urls ...string) (deleted in
 		}
 	}
 	return deleted, nil
+}
+
+// storedRemoteURLs returns those of the ActivityPub IDs that belong to a stored video.
+func storedRemoteURLs(ctx context.Context, q state.Querier, urls []string) (stored []string, err error) {
+	hasRemote, err := hasRemoteVideos(ctx, q)
+	if err != nil {
+		return nil, err
+	}
+	if !hasRemote {
+		return nil, nil
+	}
+	for _, u := range urls {
+		_, err := remoteVideoByURL(ctx, q, u)
+		if isNotFound(err) {
+			continue
+		}
+		if err != nil {
+			return nil, err
+		}
+		stored = append(stored, u)
+	}
+	return stored, nil
 }
 
 func (cmd dropRemote) Apply(tx *state.Tx) (any, error) {
@@ -117,19 +123,19 @@ func (cmd pruneRemote) selectIDs(ctx context.Context, q state.Querier) ([]int64,
 		return `SELECT id FROM video WHERE account_id IN (SELECT account_id FROM elsewhere_account WHERE url IN (` + actors + `))
 			UNION SELECT id FROM video WHERE channel_id IN (SELECT channel_id FROM elsewhere_channel WHERE url IN (` + actors + `))`
 	}
-	exceptSQL, args := "", []any{cmd.Host, cmd.Most}
+	exceptSQL := ""
 	if len(cmd.But) > 0 {
 		exceptSQL = ` AND id NOT IN (` + videosOf(placeholders(len(cmd.But))) + `)`
 	}
 	query := `SELECT id FROM (SELECT video_id AS id, published FROM elsewhere_video WHERE host = ?)
 		WHERE 1` + exceptSQL + ` ORDER BY published, id LIMIT ?`
+	selectionArgs := []any{cmd.Host}
 	if cmd.Actor != "" {
-		// videosOf uses its placeholders twice, so the actor is passed twice.
-		query, args = `SELECT id FROM (`+videosOf("?")+`) WHERE 1`+exceptSQL+` ORDER BY id LIMIT ?`, []any{cmd.Actor, cmd.Actor, cmd.Most}
+		query = `SELECT id FROM (` + videosOf("?") + `) WHERE 1` + exceptSQL + ` ORDER BY id LIMIT ?`
+		selectionArgs = []any{cmd.Actor, cmd.Actor}
 	}
-	// The exceptions occur twice in the query, just before the LIMIT argument.
-	last := len(args) - 1
-	args = slices.Concat(args[:last], toArgs(cmd.But), toArgs(cmd.But), args[last:])
+	// videosOf uses its placeholders twice, so the actor and the exceptions are passed twice.
+	args := slices.Concat(selectionArgs, toArgs(cmd.But), toArgs(cmd.But), []any{cmd.Most})
 	return list(ctx, q, "videos to delete", state.ScanColumn[int64], query, args...)
 }
 

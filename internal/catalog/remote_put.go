@@ -7,7 +7,6 @@ import (
 	"reflect"
 	"slices"
 	"strings"
-	"time"
 	"unicode"
 
 	"shoal/cluster/state"
@@ -199,32 +198,8 @@ func (c *Catalog) PutElsewhere(ctx context.Context, videos []Video) (skipped []s
 		}
 		pending = append(pending, data)
 	}
-	// Keep only the videos that need a write: new videos, changed videos, and videos that were
-	// stored because of a search and have now arrived through a follow.
-	pending, err = state.Get(ctx, c.reader, func(q state.Querier) (changed []remoteVideoData, err error) {
-		hasRemote, err := hasRemoteVideos(ctx, q)
-		if err != nil {
-			return pending, err
-		}
-		if !hasRemote {
-			return pending, nil
-		}
-		for _, data := range pending {
-			v, err := remoteVideoByURL(ctx, q, data.URL)
-			if err != nil && !isNotFound(err) {
-				return nil, err
-			}
-			wasFromSearch := false
-			if err == nil && !data.Found {
-				if wasFromSearch, err = isFromSearch(ctx, q, v.ID); err != nil {
-					return nil, err
-				}
-			}
-			if isNotFound(err) || wasFromSearch || !data.unchanged(&v) {
-				changed = append(changed, data)
-			}
-		}
-		return changed, nil
+	pending, err = state.Get(ctx, c.reader, func(q state.Querier) ([]remoteVideoData, error) {
+		return remoteVideosToWrite(ctx, q, pending)
 	})
 	if err != nil {
 		return nil, err
@@ -243,6 +218,50 @@ func (c *Catalog) PutElsewhere(ctx context.Context, videos []Video) (skipped []s
 	return skipped, c.putRemoteSchedules(ctx, videos)
 }
 
+// remoteVideosToWrite returns the videos that need a write.
+func remoteVideosToWrite(ctx context.Context, q state.Querier, videos []remoteVideoData) ([]remoteVideoData, error) {
+	hasRemote, err := hasRemoteVideos(ctx, q)
+	if err != nil {
+		return videos, err
+	}
+	if !hasRemote {
+		return videos, nil
+	}
+	var changed []remoteVideoData
+	for _, data := range videos {
+		needsWrite, err := data.needsWrite(ctx, q)
+		if err != nil {
+			return nil, err
+		}
+		if needsWrite {
+			changed = append(changed, data)
+		}
+	}
+	return changed, nil
+}
+
+// needsWrite reports whether a video is new or changed, or was stored because of a search and has
+// now arrived through a follow.
+func (d remoteVideoData) needsWrite(ctx context.Context, q state.Querier) (bool, error) {
+	stored, err := remoteVideoByURL(ctx, q, d.URL)
+	if isNotFound(err) {
+		return true, nil
+	}
+	if err != nil {
+		return false, err
+	}
+	if !d.Found {
+		wasFromSearch, err := isFromSearch(ctx, q, stored.ID)
+		if err != nil {
+			return false, err
+		}
+		if wasFromSearch {
+			return true, nil
+		}
+	}
+	return !d.unchanged(&stored), nil
+}
+
 // unchanged reports whether writing d is unnecessary, because the stored video v is newer or has
 // the same content.
 func (d remoteVideoData) unchanged(v *Video) bool {
@@ -256,166 +275,4 @@ func (d remoteVideoData) unchanged(v *Video) bool {
 	// Compare everything except when and why the video was fetched.
 	stored.Fetched, stored.Found = d.Fetched, d.Found
 	return reflect.DeepEqual(stored, d)
-}
-
-func (p putRemote) Apply(tx *state.Tx) (any, error) {
-	return putRemoteVideos(tx, p.Videos, remoteLimits{perHost: maxRemoteVideos, searched: maxSearchedVideos})
-}
-
-func (p putRemoteV2) Apply(tx *state.Tx) (any, error) {
-	hasComments, err := state.HasTable(context.Background(), tx, "remark")
-	if err != nil {
-		return nil, err
-	}
-	return putRemoteVideos(tx, p.Videos, remoteLimits{perHost: p.MaxPerHost, searched: p.MaxSearched, keepCommented: hasComments})
-}
-
-// putRemoteVideos returns the URLs of the videos that it has skipped.
-func putRemoteVideos(tx *state.Tx, videos []remoteVideoData, limits remoteLimits) (any, error) {
-	if err := requireStep(tx, remoteStep); err != nil {
-		return nil, err
-	}
-	skipped := []string{}
-	for _, e := range videos {
-		ok, err := e.put(tx, limits)
-		if err != nil {
-			return nil, err
-		}
-		if !ok {
-			skipped = append(skipped, e.URL)
-		}
-	}
-	return skipped, nil
-}
-
-// put inserts or updates one video. It returns false if the video was skipped (see PutElsewhere).
-func (d remoteVideoData) put(tx *state.Tx, limits remoteLimits) (ok bool, err error) {
-	ctx := context.Background()
-	stored, err := remoteVideoByURL(ctx, tx, d.URL)
-	if err != nil && !isNotFound(err) {
-		return false, err
-	}
-	if stored.ID != 0 && d.Updated < state.Millis(stored.Updated) {
-		return true, nil // a newer version is already stored
-	}
-	// The video is new, or its instance now reports a different UUID for the same URL.
-	if stored.UUID != d.UUID {
-		// Skip the video if its UUID belongs to another video. In that case, err is nil.
-		if _, err := videoByUUID(ctx, tx, d.UUID); !isNotFound(err) {
-			return false, err
-		}
-		if stored.ID != 0 {
-			if err := removeRemote(tx, stored.ID); err != nil {
-				return false, err
-			}
-			stored = Video{}
-		}
-	}
-	// From here on, a stored.ID of 0 means that the video is new.
-	if stored.ID == 0 {
-		hasRoom, err := d.makeRoom(tx, limits)
-		if err != nil {
-			return false, err
-		}
-		if !hasRoom {
-			return false, nil
-		}
-	}
-	v := Video{
-		ID: stored.ID, UUID: d.UUID, Name: d.Name, Description: d.Description, Support: d.Support, Category: d.Category, Licence: d.Licence,
-		Language: d.Language, Tags: d.Tags, NSFW: d.NSFW, Privacy: RemotePublic, Comments: d.Comments, Download: d.Download, State: d.State,
-		IsLive: d.IsLive, Duration: time.Duration(d.Duration), Views: d.Views, Aspect: d.Aspect, Poster: d.Poster,
-		Created: tx.Now(), Updated: state.Time(d.Updated), Published: state.Time(d.Published), Original: state.Time(d.Original),
-	}
-	if v.Channel.Account.ID, err = d.Account.put(tx, 0); err != nil {
-		return false, err
-	}
-	if v.Channel.ID, err = d.Channel.put(tx, v.Channel.Account.ID); err != nil {
-		return false, err
-	}
-	if err := writeVideo(tx, &v); err != nil {
-		return false, err
-	}
-	if err := writeTags(tx, &v); err != nil {
-		return false, err
-	}
-	if _, err := tx.Exec(`INSERT INTO elsewhere_video
-		(video_id, url, host, published, fetched, permanent, page, playlist, thumbnail, preview)
-		VALUES (?, ?, ?, ?, ?, ?, ?, ?, ?, ?)
-		ON CONFLICT (video_id) DO UPDATE SET published = excluded.published, fetched = excluded.fetched,
-		permanent = excluded.permanent, page = excluded.page, playlist = excluded.playlist,
-		thumbnail = excluded.thumbnail, preview = excluded.preview`,
-		v.ID, d.URL, d.Host, d.Published, d.Fetched, d.Permanent, d.Page, d.Playlist, d.Thumbnail, d.Preview); err != nil {
-		return false, err
-	}
-	if err := writeFiles(tx, v.ID, d.Files); err != nil {
-		return false, err
-	}
-	if err := d.markSearchOrigin(tx, v.ID, stored.ID == 0); err != nil {
-		return false, err
-	}
-	// A new search result may exceed the limit. If it is evicted itself, it counts as skipped.
-	if stored.ID == 0 && d.Found {
-		evicted, err := limits.evictSearched(tx)
-		return !slices.Contains(evicted, v.ID), err
-	}
-	// A new video, or one that has kept its channel and account, leaves nothing to clean up.
-	if stored.ID == 0 || stored.Channel.ID == v.Channel.ID && stored.Channel.Account.ID == v.Channel.Account.ID {
-		return true, nil
-	}
-	// The video has moved, so its previous channel and account may have no videos left.
-	return true, deleteUnusedActors(tx, stored.Channel.ID, stored.Channel.Account.ID)
-}
-
-// put inserts or updates an actor and returns its ID. If accountID is 0, the actor is an account.
-// Otherwise it is a channel of the account with that ID.
-func (a remoteActorData) put(tx *state.Tx, accountID int64) (id int64, err error) {
-	// The SQL condition tests whether the stored row already has these values. An account has no
-	// support text or parent, but its condition still uses ?3 and ?4, so that both queries take the
-	// same arguments.
-	table, unchangedSQL := "account", `display = ?1 AND description = ?2 AND ?3 = '' AND ?4 = 0`
-	if accountID != 0 {
-		table, unchangedSQL = "channel", `display = ?1 AND description = ?2 AND support = ?3 AND account_id = ?4`
-	}
-	now := tx.Now().UnixMilli()
-	var unchanged bool
-	storedID, err := queryOne(context.Background(), tx, "the "+table, func(s scanner) (id int64, err error) {
-		err = s.Scan(&id, &unchanged)
-		return id, err
-	}, `SELECT id, `+unchangedSQL+` FROM `+table+` WHERE name = ?5`, a.Display, a.Description, a.Support, accountID, a.Name)
-	switch {
-	case isNotFound(err):
-		if id, err = tx.NextID(table); err != nil {
-			return 0, err
-		}
-		if accountID == 0 {
-			_, err = tx.Exec(`INSERT INTO account (id, name, display, description, user_id, created, updated)
-				VALUES (?, ?, ?, ?, NULL, ?, ?)`,
-				id, a.Name, a.Display, a.Description, now, now)
-		} else {
-			_, err = tx.Exec(`INSERT INTO channel (id, name, display, description, support, account_id, created, updated)
-				VALUES (?, ?, ?, ?, ?, ?, ?, ?)`,
-				id, a.Name, a.Display, a.Description, a.Support, accountID, now, now)
-		}
-	case err != nil:
-		return 0, err
-	case unchanged:
-		id = storedID
-	case accountID == 0:
-		id = storedID
-		_, err = tx.Exec(`UPDATE account SET display = ?, description = ?, updated = ? WHERE id = ?`, a.Display, a.Description, now, id)
-	default:
-		id = storedID
-		if _, err = tx.Exec(`UPDATE channel SET display = ?, description = ?, support = ?, account_id = ?, updated = ? WHERE id = ?`,
-			a.Display, a.Description, a.Support, accountID, now, id); err == nil {
-			_, err = tx.Exec(`UPDATE video SET account_id = ?1 WHERE channel_id = ?2 AND account_id <> ?1`, accountID, id)
-		}
-	}
-	if err != nil {
-		return 0, err
-	}
-	_, err = tx.Exec(`INSERT INTO elsewhere_`+table+` (`+table+`_id, url, avatar, banner) VALUES (?, ?, ?, ?)
-		ON CONFLICT DO UPDATE SET url = excluded.url, avatar = excluded.avatar, banner = excluded.banner
-			WHERE (url, avatar, banner) <> (excluded.url, excluded.avatar, excluded.banner)`, id, a.URL, a.Avatar, a.Banner)
-	return id, err
 }

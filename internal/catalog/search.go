@@ -90,23 +90,9 @@ func (l *lister) search(extra *conditions, listScope scope, text string) error {
 	if err != nil {
 		return err
 	}
-	// Collect one FTS5 expression per word.
-	var wordExprs []string
-	for _, word := range strings.FieldsFunc(text, func(r rune) bool { return unicode.IsSpace(r) || unicode.IsControl(r) }) {
-		switch {
-		case strings.ContainsFunc(word, isSpacelessScript):
-			extra.where += ` AND v.name LIKE ? ESCAPE '\'`
-			extra.args = append(extra.args, likePattern(word))
-		case strings.ContainsFunc(word, func(r rune) bool { return unicode.IsLetter(r) || unicode.IsNumber(r) }):
-			if isFolded {
-				word = state.SearchFold(word)
-			}
-			prefix, err := matchPrefix(l.ctx, l.q, word)
-			if err != nil {
-				return err
-			}
-			wordExprs = append(wordExprs, prefix)
-		}
+	wordExprs, err := l.matchWords(extra, text, isFolded)
+	if err != nil {
+		return err
 	}
 	if len(wordExprs) == 0 {
 		if extra.where == "" {
@@ -119,6 +105,35 @@ func (l *lister) search(extra *conditions, listScope scope, text string) error {
 		extra.addSubquery(`SELECT rowid AS id FROM video_text WHERE video_text MATCH ?`, words)
 		return nil
 	}
+	l.searchAllFields(extra, listScope, words)
+	return nil
+}
+
+// matchWords returns one FTS5 expression for each word of a search text that the index can find. For
+// a word in a script without spaces, it adds a LIKE condition to extra instead. It ignores words
+// without a letter or a number.
+func (l *lister) matchWords(extra *conditions, text string, isFolded bool) (wordExprs []string, err error) {
+	for _, word := range strings.FieldsFunc(text, func(r rune) bool { return unicode.IsSpace(r) || unicode.IsControl(r) }) {
+		switch {
+		case strings.ContainsFunc(word, isSpacelessScript):
+			extra.where += ` AND v.name LIKE ? ESCAPE '\'`
+			extra.args = append(extra.args, likePattern(word))
+		case strings.ContainsFunc(word, func(r rune) bool { return unicode.IsLetter(r) || unicode.IsNumber(r) }):
+			if isFolded {
+				word = state.SearchFold(word)
+			}
+			prefix, err := matchPrefix(l.ctx, l.q, word)
+			if err != nil {
+				return nil, err
+			}
+			wordExprs = append(wordExprs, prefix)
+		}
+	}
+	return wordExprs, nil
+}
+
+// searchAllFields adds the subquery that finds an FTS5 expression in names, tags and descriptions.
+func (l *lister) searchAllFields(extra *conditions, listScope scope, words string) {
 	ownerFilter := ""
 	switch {
 	case l.filter.Locality == RemoteOnly || l.filter.Host != "":
@@ -135,13 +150,12 @@ func (l *lister) search(extra *conditions, listScope scope, text string) error {
 	anyField := `{name tags description} : (` + words + `)` + ownerFilter
 	if strings.TrimPrefix(l.filter.Sort, "-") != "match" {
 		extra.addSubquery(`SELECT rowid AS id `+find+newestLimit, anyField)
-		return nil
+		return
 	}
 	// The order is by relevance. The column "named" says whether the name alone has all the words.
 	extra.ranksByName = true
 	query := `SELECT rowid AS id, rowid IN (SELECT rowid ` + find + newestLimit + `) AS named ` + find + newestLimit
 	extra.addSubquery(query, `name : (`+words+`)`+ownerFilter, anyField)
-	return nil
 }
 
 // isSpacelessScript reports whether r belongs to a script that has no spaces between words.

@@ -131,12 +131,7 @@ func (r *Recorder) sample(ctx context.Context, now time.Time) {
 	if step := reading.StepSince(r.lastSample); step != 0 && r.opts.IsLeader() {
 		r.followStep(step, now)
 	}
-	// Reload the running broadcasts only if the replicated state has changed.
-	if index := r.opts.Reader.Index(); index != r.index {
-		if open, err := r.opts.Sessions(ctx); err == nil { // otherwise the next sample tries again
-			r.index, r.openSessions = index, open
-		}
-	}
+	r.refreshOpenSessions(ctx)
 	elapsed := now.Sub(r.lastSample.Wall)
 	if elapsed < 0 || elapsed > maxSampleGap {
 		elapsed = sampleInterval
@@ -150,18 +145,14 @@ func (r *Recorder) sample(ctx context.Context, now time.Time) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	for _, s := range r.openSessions {
-		session, n := s.UUID, viewers[s.UUID]
+		n := viewers[s.UUID]
 		if n == 0 {
 			continue
 		}
-		if r.unsaved[session] == nil {
-			r.unsaved[session] = &batch{video: s.Video, counts: minutes{}, nextSave: now.Add(saveInterval)}
+		if r.unsaved[s.UUID] == nil {
+			r.unsaved[s.UUID] = &batch{video: s.Video, counts: minutes{}, nextSave: now.Add(saveInterval)}
 		}
-		counts := r.unsaved[session].counts
-		c := counts[minuteOf(now)]
-		c.viewers = max(c.viewers, n)
-		c.watched += time.Duration(n) * elapsed
-		counts[minuteOf(now)] = c
+		r.unsaved[s.UUID].addSample(minuteOf(now), n, elapsed)
 	}
 	for session, b := range r.unsaved {
 		b.offline = b.offline || offline
@@ -169,6 +160,27 @@ func (r *Recorder) sample(ctx context.Context, now time.Time) {
 			b.ended, b.nextSave = true, now
 		}
 	}
+}
+
+// refreshOpenSessions reloads the running broadcasts if the replicated state has changed.
+func (r *Recorder) refreshOpenSessions(ctx context.Context) {
+	index := r.opts.Reader.Index()
+	if index == r.index {
+		return
+	}
+	open, err := r.opts.Sessions(ctx)
+	if err != nil {
+		return // the next sample tries again
+	}
+	r.index, r.openSessions = index, open
+}
+
+// addSample updates a minute's peak and watch time with viewers who have watched for elapsed.
+func (b *batch) addSample(minute int64, viewers int, elapsed time.Duration) {
+	c := b.counts[minute]
+	c.viewers = max(c.viewers, viewers)
+	c.watched += time.Duration(viewers) * elapsed
+	b.counts[minute] = c
 }
 
 // followStep moves the unsaved counts after a step (a jump) of the clock. It delays saving them, so

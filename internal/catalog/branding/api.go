@@ -82,7 +82,8 @@ func (a Appearance) normalize(ctx context.Context, c *catalog.Catalog) (Appearan
 		return a, api.Invalid("frontVideo", "cannot be set together with frontChannel")
 	case a.FrontVideo != "":
 		v, err := c.Video(ctx, a.FrontVideo)
-		if errors.Is(err, catalog.ErrNotFound) || err == nil && v.Privacy != catalog.Public {
+		isNotPublic := err == nil && v.Privacy != catalog.Public
+		if errors.Is(err, catalog.ErrNotFound) || isNotPublic {
 			err = api.Invalid("frontVideo", "must be a public stream or video of this instance")
 		}
 		a.FrontVideo = v.UUID

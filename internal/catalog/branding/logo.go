@@ -46,12 +46,9 @@ func NewLogo(r io.Reader) (*Logo, error) {
 func choosePlate(img *image.NRGBA) string {
 	const minContrast = 2 // WCAG contrast ratio
 	var outlinePixels, lostOnLight, lostOnDark int
-	// Pixels outside the image count as opaque, so that the image's border is not an outline.
-	opaque := func(x, y int) bool { return !image.Pt(x, y).In(img.Rect) || img.NRGBAAt(x, y).A >= 0x80 }
 	for y := range img.Rect.Dy() {
 		for x := range img.Rect.Dx() {
-			onOutline := opaque(x, y) && (!opaque(x-1, y) || !opaque(x+1, y) || !opaque(x, y-1) || !opaque(x, y+1))
-			if !onOutline {
+			if !isOnOutline(img, x, y) {
 				continue
 			}
 			p := img.NRGBAAt(x, y)
@@ -71,4 +68,14 @@ func choosePlate(img *image.NRGBA) string {
 		return "dark"
 	}
 	return "light"
+}
+
+// isOnOutline reports whether a pixel is opaque and has a transparent neighbor.
+func isOnOutline(img *image.NRGBA, x, y int) bool {
+	// Pixels outside the image count as opaque, so that the image's border is not an outline.
+	opaque := func(x, y int) bool { return !image.Pt(x, y).In(img.Rect) || img.NRGBAAt(x, y).A >= 0x80 }
+	if !opaque(x, y) {
+		return false
+	}
+	return !opaque(x-1, y) || !opaque(x+1, y) || !opaque(x, y-1) || !opaque(x, y+1)
 }

@@ -102,20 +102,33 @@ func (p putComment) Apply(tx *state.Tx) (any, error) {
 		if !errors.Is(err, ErrNotFound) {
 			return nil, err
 		}
-		// Check whether the comment's deletion arrived first (see Retract). It counts if it is
-		// recent (?2), and came from the author (?3) or from the video's host (?4).
-		undone, err := state.Value[bool](context.Background(), tx, "comments and ratings", `SELECT EXISTS (SELECT 1 FROM remark_undone
-			WHERE what = ?1 AND at >= ?2 AND (who = ?3 OR host = ?4))`, p.URL, oldestRetraction(tx), p.Who, p.Origin)
-		if err != nil {
+		if err := p.checkNotRetracted(tx); err != nil {
 			return nil, err
-		}
-		if undone {
-			return nil, ErrAlreadyDeleted
 		}
 	}
 	if err := p.checkLimits(tx); err != nil {
 		return nil, err
 	}
+	return p.insert(tx)
+}
+
+// checkNotRetracted returns ErrAlreadyDeleted if a remote comment's deletion arrived first (see
+// Retract). The deletion counts if it is recent (?2), and came from the author (?3) or from the
+// video's host (?4).
+func (p putComment) checkNotRetracted(tx *state.Tx) error {
+	undone, err := state.Value[bool](context.Background(), tx, "comments and ratings", `SELECT EXISTS (SELECT 1 FROM remark_undone
+			WHERE what = ?1 AND at >= ?2 AND (who = ?3 OR host = ?4))`, p.URL, oldestRetraction(tx), p.Who, p.Origin)
+	if err != nil {
+		return err
+	}
+	if undone {
+		return ErrAlreadyDeleted
+	}
+	return nil
+}
+
+// insert stores a new comment and returns it.
+func (p putComment) insert(tx *state.Tx) (any, error) {
 	id, err := tx.NextID("remark")
 	if err != nil {
 		return nil, err

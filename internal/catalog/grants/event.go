@@ -162,7 +162,8 @@ func (r *run) judge(ctx context.Context, action Action, g Grant) (Verdict, error
 		return action.Others, nil
 	}
 	// A grant that does not work is left alone, except that SuspendOwn also covers one that is off.
-	if g.Suspended || g.Off && action != SuspendOwn {
+	isIgnoredAsOff := g.Off && action != SuspendOwn
+	if g.Suspended || isIgnoredAsOff {
 		return Kept, nil
 	}
 	verdict := Kept
@@ -176,7 +177,9 @@ func (r *run) judge(ctx context.Context, action Action, g Grant) (Verdict, error
 		return verdict, nil
 	}
 	author, err := r.Catalog.User(ctx, g.Author)
-	if errors.Is(err, catalog.ErrNotFound) || err == nil && !mayManage(author, g) {
+	isDeleted := errors.Is(err, catalog.ErrNotFound)
+	hasLostAccess := err == nil && !mayManage(author, g)
+	if isDeleted || hasLostAccess {
 		return action.Own, nil
 	}
 	return verdict, err
@@ -212,10 +215,10 @@ func (e Event) mayHaveEntered(u catalog.User, g Grant) bool {
 // mayManage reports whether a user may hold a grant. A blocked owner's grants are kept, because the
 // owner's streams cannot go live.
 func mayManage(u catalog.User, g Grant) bool {
-	if g.Owner == u.ID {
+	if g.Owner == u.ID || auth.CanAdminister(u) {
 		return true
 	}
-	return auth.CanAdminister(u) || !u.Blocked && g.Channel != 0 && u.Crew.Contains(g.Channel)
+	return !u.Blocked && g.Channel != 0 && u.Crew.Contains(g.Channel)
 }
 
 // execute carries out a verdict, and records it in the outcome and in the notices to stream owners.
@@ -232,18 +235,25 @@ func (r *run) execute(ctx context.Context, verdict Verdict, g Grant) error {
 			return fmt.Errorf("revoke %s of %s: %w", g.Kind.Name, g.Subject, err)
 		}
 	}
-	if verdict >= Suspended && g.Stream != "" && !g.Ended {
+	r.record(verdict, g)
+	return nil
+}
+
+// record adds a verdict that has been carried out to the notices and the outcome.
+func (r *run) record(verdict Verdict, g Grant) {
+	hasActiveStream := g.Stream != "" && !g.Ended
+	if verdict >= Suspended && hasActiveStream {
 		r.notices[notice{stream: g.Stream, verdict: verdict}] = true
 	}
-	switch {
 	// The outcome omits a grant that is kept, or that did not work before the event.
-	case verdict == Kept || !g.works():
-	case verdict == Undecided:
+	if verdict == Kept || !g.works() {
+		return
+	}
+	if verdict == Undecided {
 		r.outcome.Undecided = append(r.outcome.Undecided, g)
-	default:
+	} else {
 		r.outcome.Ended = append(r.outcome.Ended, g)
 	}
-	return nil
 }
 
 // end suspends or revokes a grant, according to the verdict.

@@ -144,28 +144,7 @@ func (l *Library) lookup(uuid string) (*entry, error) {
 func (l *Library) load(uuid string, index uint64) (*entry, error) {
 	ctx, cancel := context.WithTimeout(context.Background(), lookupTimeout)
 	defer cancel()
-	e := new(entry)
-	var err error
-	// The cutoff is read second, so that it is never older than the video's privacy setting.
-	if e.Video, err = l.catalog.Video(ctx, uuid); err == nil {
-		e.cutoff, err = l.catalog.Cutoff(ctx, e.UUID)
-	}
-	// If no local video has the UUID, it may be the ID of a stream's rehearsal. A rehearsal takes
-	// precedence over a remote video, because a remote instance can choose any UUID.
-	if errors.Is(err, catalog.ErrNotFound) || err == nil && e.Remote != nil {
-		// RehearsalID is its own inverse, so here it returns the ID of the rehearsal's stream.
-		streamID := catalog.RehearsalID(media.LiveID(uuid))
-		if stream, streamErr := l.catalog.Video(ctx, string(streamID)); streamErr == nil && stream.Live != nil {
-			e, err = &entry{Video: stream.Rehearsal()}, nil
-		} else if l.Attached != nil {
-			// It may also be an attached stream, such as a language. If it is not, the result of the
-			// first lookup stands.
-			v, attachedErr := l.Attached(ctx, media.LiveID(uuid))
-			if !errors.Is(attachedErr, catalog.ErrNotFound) {
-				e, err = &entry{Video: v, attached: true}, attachedErr
-			}
-		}
-	}
+	e, err := l.find(ctx, uuid)
 	if err != nil {
 		if !errors.Is(err, catalog.ErrNotFound) {
 			l.log.Error("video lookup failed", "video", uuid, "error", err)
@@ -179,6 +158,44 @@ func (l *Library) load(uuid string, index uint64) (*entry, error) {
 	}
 	l.store(index, uuid, e)
 	return e, nil
+}
+
+// find returns the entry for an ID. In order of precedence, that is a local video, a stream's
+// rehearsal, an attached stream or a remote video. A remote video comes last, because a remote
+// instance can choose any UUID.
+func (l *Library) find(ctx context.Context, uuid string) (*entry, error) {
+	e, err := l.readVideo(ctx, uuid)
+	isRemote := err == nil && e.Remote != nil
+	if !isRemote && !errors.Is(err, catalog.ErrNotFound) {
+		return e, err
+	}
+	// RehearsalID is its own inverse, so here it returns the ID of the rehearsal's stream.
+	streamID := catalog.RehearsalID(media.LiveID(uuid))
+	stream, streamErr := l.catalog.Video(ctx, string(streamID))
+	if streamErr == nil && stream.Live != nil {
+		return &entry{Video: stream.Rehearsal()}, nil
+	}
+	if l.Attached != nil {
+		v, attachedErr := l.Attached(ctx, media.LiveID(uuid))
+		if !errors.Is(attachedErr, catalog.ErrNotFound) {
+			return &entry{Video: v, attached: true}, attachedErr
+		}
+	}
+	return e, err // the remote video, or ErrNotFound
+}
+
+// readVideo reads a video and its cutoff.
+func (l *Library) readVideo(ctx context.Context, uuid string) (*entry, error) {
+	v, err := l.catalog.Video(ctx, uuid)
+	if err != nil {
+		return nil, err
+	}
+	// The cutoff is read second, so that it is never older than the video's privacy setting.
+	cutoff, err := l.catalog.Cutoff(ctx, v.UUID)
+	if err != nil {
+		return nil, err
+	}
+	return &entry{Video: v, cutoff: cutoff}, nil
 }
 
 // store caches an entry that was read at the given index of the replicated state.

@@ -145,25 +145,28 @@ func (q *Queue) ServeCopy(node string, c net.Conn) {
 			r.Batch.Commands[i].addedAt = sentAt
 		}
 		var reply copyReply
-		q.store.update(ordinary, func(c *changes) {
-			old := c.copyOf(node)
-			if old.Queue != r.Batch.Queue {
-				old = batch{}
-			}
-			reply.Last = old.lastSeq()
-			// If entries are missing, store nothing. The reply tells the sender where to continue.
-			if !r.continues(old) {
-				return
-			}
-			b := r.applyTo(old)
-			reply.Last = b.lastSeq()
-			c.Copies = slices.DeleteFunc(c.Copies, func(other batch) bool { return other.Node == node })
-			c.Copies = append(c.Copies, b)
-		})
+		q.store.update(ordinary, func(c *changes) { reply.Last = c.extendCopy(node, r.tail) })
 		// The copy may withdraw media, so stop sending media out of the venue until it is committed.
 		q.gate.resetAll()
 		return reply
 	})
+}
+
+// extendCopy adds t to the copy of a board's queue, and returns the sequence number at which the copy
+// then ends. If entries are missing, it stores nothing, and the number tells the sender where to
+// continue.
+func (c *changes) extendCopy(node string, t tail) (last int64) {
+	old := c.copyOf(node)
+	if old.Queue != t.Batch.Queue {
+		old = batch{}
+	}
+	if !t.continues(old) {
+		return old.lastSeq()
+	}
+	b := t.applyTo(old)
+	c.Copies = slices.DeleteFunc(c.Copies, func(other batch) bool { return other.Node == node })
+	c.Copies = append(c.Copies, b)
+	return b.lastSeq()
 }
 
 // continues reports whether t, the new part of a queue, can be applied to an earlier version of that
@@ -187,13 +190,14 @@ func (t tail) continues(old batch) bool {
 func (q *Queue) commitCopies(ctx context.Context) error {
 	for _, b := range q.store.pending.Load().Copies {
 		applied, err := state.Get(ctx, q.Node, b.lastApplied)
-		switch {
-		case err != nil:
-		case applied < b.lastVideoChange():
+		if err != nil {
+			return err
+		}
+		if applied < b.lastVideoChange() {
 			err = q.send(ctx, b.forCommit(clock.Read(q.Node.Now)))
-		// That board has committed its queue, but may have lost its uplink before it could repeat
-		// the withdrawals that the merge refused.
-		default:
+		} else {
+			// That board has committed its queue, but may have lost its uplink before it could
+			// repeat the withdrawals that the merge refused.
 			err = q.repeatLostWithdrawals(ctx, &b)
 		}
 		if err != nil {

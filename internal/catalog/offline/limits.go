@@ -84,11 +84,34 @@ func (e *entry) recordLimits(q state.Querier, r rule, before snapshot) (withdraw
 		return false, err
 	}
 	// Without quorum, only a video that the cluster does not know may move to another account.
-	if owner != before.owner && owner != 0 && before.owner != 0 && !e.Basis.New {
+	hasMoved := owner != before.owner && owner != 0 && before.owner != 0 // 0 if the video does not exist
+	if hasMoved && !e.Basis.New {
 		return false, errNeedsQuorum
 	}
 	ended, begun := e.sessions()
-	for _, old := range before.audiences {
+	withdrawn, err = e.limitExistingAudiences(q, r, before.audiences, ended)
+	if err != nil {
+		return false, err
+	}
+	// Without quorum, only a video that the cluster does not know may become more public.
+	if e.Basis.Widens && !e.Basis.New {
+		return false, errNeedsQuorum
+	}
+	if begun != "" {
+		return false, e.limitBegunSession(q, begun)
+	}
+	if r.subject == effect.Trim {
+		e.Basis.Trimmed, err = readTrim(q, e.Basis.Session)
+		return true, err
+	}
+	return withdrawn, nil
+}
+
+// limitExistingAudiences records a limit for each audience that the command has changed, and sets
+// e.Basis.Widens. The argument ended is the session that the command ends, or "". It reports whether
+// it has recorded a limit for a command that is not about a session.
+func (e *entry) limitExistingAudiences(q state.Querier, r rule, before []catalog.Audience, ended string) (withdrawn bool, err error) {
+	for _, old := range before {
 		a, err := readLimit(q, old)
 		if err != nil {
 			return false, err
@@ -105,25 +128,19 @@ func (e *entry) recordLimits(q state.Querier, r rule, before snapshot) (withdraw
 			withdrawn = true
 		}
 	}
-	// Without quorum, only a video that the cluster does not know may become more public.
-	if e.Basis.Widens && !e.Basis.New {
-		return false, errNeedsQuorum
-	}
-	if begun != "" {
-		a, err := catalog.ReadAudience(context.Background(), q, "", begun)
-		if err != nil {
-			return false, err
-		}
-		e.Basis.Limits = append(e.Basis.Limits, a)
-		stream, err := catalog.ReadAudience(context.Background(), q, e.Video, "")
-		e.Basis.Stream = &stream
-		return false, err
-	}
-	if r.subject == effect.Trim {
-		e.Basis.Trimmed, err = readTrim(q, e.Basis.Session)
-		return true, err
-	}
 	return withdrawn, nil
+}
+
+// limitBegunSession records the audiences of a session that the command begins, and of its stream.
+func (e *entry) limitBegunSession(q state.Querier, session string) error {
+	a, err := catalog.ReadAudience(context.Background(), q, "", session)
+	if err != nil {
+		return err
+	}
+	e.Basis.Limits = append(e.Basis.Limits, a)
+	stream, err := catalog.ReadAudience(context.Background(), q, e.Video, "")
+	e.Basis.Stream = &stream
+	return err
 }
 
 // readLimit returns what an audience has become. If a stream was deleted while one of its

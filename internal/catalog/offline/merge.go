@@ -60,20 +60,32 @@ func (m *merge) apply(e entry) (value any, err error) {
 			return nil, err
 		}
 	}
-	// Enforce the audiences that the command chose on its node, even if it was refused. If that
-	// changes anything, the cluster had a wider audience.
-	for _, limit := range e.Basis.Limits {
+	// The limits apply even if the command was refused.
+	wasWider, err := m.enforceLimits(e.Basis.Limits)
+	if err != nil {
+		return nil, err
+	}
+	m.contested[e.Video] = m.contested[e.Video] || conflict || wasWider
+	return value, refusal
+}
+
+// enforceLimits narrows the cluster's audiences to those that a command chose on its node. It reports
+// whether that has changed anything, which means that the cluster had a wider audience.
+func (m *merge) enforceLimits(limits []catalog.Audience) (wasWider bool, err error) {
+	for _, limit := range limits {
 		changed, err := limit.Enforce(m.tx)
 		if err != nil {
-			return nil, err
+			return false, err
 		}
-		if s := m.begun[limit.Session]; s != nil && changed {
+		if !changed {
+			continue
+		}
+		wasWider = true
+		if s := m.begun[limit.Session]; s != nil {
 			s.widened = true
 		}
-		conflict = conflict || changed
 	}
-	m.contested[e.Video] = m.contested[e.Video] || conflict
-	return value, refusal
+	return wasWider, nil
 }
 
 // run checks a command's guard and applies it.

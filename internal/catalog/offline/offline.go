@@ -181,7 +181,8 @@ func (s *Store) Run(ctx context.Context, c Cluster, endPending func(video string
 		defer refreshing.Wait()
 		refreshing.Go(func() { s.queue.refreshPreviews(ctx) })
 	}
-	// The cluster may have ended this node's broadcasts while the node was off or cut off.
+	// The cluster may have ended this node's broadcasts while the node was off or cut off. wasAway
+	// therefore asks for one Commit, even if no changes are pending.
 	wasAway := s.Queues()
 	var wake <-chan struct{}
 	if s.queue != nil && s.queue.Peers != nil {
@@ -207,18 +208,22 @@ func (s *Store) Run(ctx context.Context, c Cluster, endPending func(video string
 		if !needsCommit || !c.Quorum() {
 			continue
 		}
-		err := c.Consistent(ctx)
-		if err == nil {
-			err = s.Commit(ctx, endPending)
-		}
+		err := s.catchUpAndCommit(ctx, c, endPending)
 		if err == nil {
 			wasAway = false
-		}
-		if err != nil && !state.IsTemporary(err) && ctx.Err() == nil {
+		} else if !state.IsTemporary(err) && ctx.Err() == nil {
 			s.log.Warn("failed to commit changes made without quorum; retrying", "error", err)
 		}
 	}
 	return nil
+}
+
+// catchUpAndCommit waits until the catalog has caught up with the leader, and then calls Commit.
+func (s *Store) catchUpAndCommit(ctx context.Context, c Cluster, endPending func(video string) bool) error {
+	if err := c.Consistent(ctx); err != nil {
+		return err
+	}
+	return s.Commit(ctx, endPending)
 }
 
 // Commit proposes the pending changes that are still valid and drops the others. The catalog must
@@ -277,7 +282,8 @@ func (s *Store) credentialOf(ctx context.Context, id int64) (credential, catalog
 // longer valid.
 func (s *Store) verify(ctx context.Context, c credential) (catalog.User, error) {
 	current, u, err := s.credentialOf(ctx, c.User)
-	if state.IsRefusal(err) || err == nil && current != c {
+	hasChanged := err == nil && current != c
+	if state.IsRefusal(err) || hasChanged {
 		err = catalog.ErrNotFound
 	}
 	return u, err

@@ -228,14 +228,17 @@ func (s *Store) commitRelease(ctx context.Context, r release) error {
 	if err != nil {
 		return err
 	}
-	// There is nothing to commit if only Ended has changed, or if the catalog already has the Go live.
-	// A return to rehearsal is proposed even if the catalog agrees, because an earlier Go live may
-	// still be waiting for the disk.
-	if r.Released == nil || *r.Released && event.Released {
+	if r.Released == nil {
+		return nil // only Ended has changed
+	}
+	// There is nothing to commit if the catalog already has the Go live. A return to rehearsal is
+	// proposed even if the catalog agrees, because an earlier Go live may still be waiting for the disk.
+	goesLive := *r.Released
+	if goesLive && event.Released {
 		return nil
 	}
 	valid, err := s.applies(ctx, r, event)
-	if valid && !*r.Released { // a broadcast that runs on another node stays on the air
+	if valid && !goesLive { // a broadcast that runs on another node stays on the air
 		var v catalog.Video
 		v, err = s.Video(ctx, r.Video)
 		valid = v.State != catalog.Published // a stream has this state while it is live
@@ -245,7 +248,8 @@ func (s *Store) commitRelease(ctx context.Context, r release) error {
 	}
 	// An obsolete change is worth a warning only if it would have changed the stream.
 	isObsolete := !valid && err == nil
-	if state.IsRefusal(err) || isObsolete && *r.Released != event.Released {
+	losesChange := isObsolete && goesLive != event.Released
+	if state.IsRefusal(err) || losesChange {
 		s.log.Warn("dropping a change to a rehearsal made without quorum: the stream or the user has changed", "video", r.Video)
 		return nil
 	}

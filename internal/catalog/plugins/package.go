@@ -99,17 +99,13 @@ func (p *Package) collect(files map[string][]byte, root string) error {
 			otherCaseName = name
 		}
 		isAsset := p.Manifest.Theme != "" && assetTypes[strings.ToLower(path.Ext(name))] != ""
-		if !inside || name != *mainFile && !isAsset {
+		isWanted := name == *mainFile || isAsset
+		if !inside || !isWanted {
 			continue
 		}
-		if !utf8.ValidString(name) {
-			return refuse(ErrFile, "The file name %.200q is not UTF-8. Rename the file.", name)
-		}
-		data, ok := files[fullName], true
-		if hasExtension(name, ".js", ".mjs", ".css") {
-			if data, ok = decodeText(data); !ok {
-				return refuse(ErrFile, "%.200q is not UTF-8 text. Save it as UTF-8.", name)
-			}
+		data, err := installedContent(name, files[fullName])
+		if err != nil {
+			return err
 		}
 		p.Files[name] = data
 		totalBytes += len(name) + len(data)
@@ -126,6 +122,22 @@ func (p *Package) collect(files map[string][]byte, root string) error {
 			(totalBytes+1023)>>10, maxInstalledSize>>10) // in KiB, rounded up
 	}
 	return nil
+}
+
+// installedContent checks a file's name, and returns its content. Scripts and style sheets are
+// converted to UTF-8.
+func installedContent(name string, data []byte) ([]byte, error) {
+	if !utf8.ValidString(name) {
+		return nil, refuse(ErrFile, "The file name %.200q is not UTF-8. Rename the file.", name)
+	}
+	if !hasExtension(name, ".js", ".mjs", ".css") {
+		return data, nil
+	}
+	text, ok := decodeText(data)
+	if !ok {
+		return nil, refuse(ErrFile, "%.200q is not UTF-8 text. Save it as UTF-8.", name)
+	}
+	return text, nil
 }
 
 // decodeText returns UTF-8 without a byte order mark. It accepts UTF-16, which Windows

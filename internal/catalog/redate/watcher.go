@@ -117,23 +117,36 @@ func (w *Watcher) check(ctx context.Context) {
 	if !w.leading {
 		w.pending = nil
 	}
+	if !w.proposePending(ctx) {
+		return
+	}
+	offset := systemNow.StepSince(clusterNow)
+	switch {
+	case offset == 0 && confirmed:
+		// The cluster's time agrees with a confirmed system clock, so all dates so far are correct.
+		w.unconfirmedSince, w.earliest = time.Time{}, clusterNow
+	case offset < 0 && w.leading && w.trustsSystemClock(systemNow, confirmed):
+		w.rewind(ctx, systemNow, offset)
+	}
+}
+
+// proposePending proposes the pending shifts in order. It returns false, and keeps the remaining
+// ones, if the cluster is unavailable.
+func (w *Watcher) proposePending(ctx context.Context) bool {
 	for len(w.pending) > 0 {
 		// A shift whose outcome is unknown is not repeated, because it could move dates twice.
 		if err := w.propose(ctx, w.pending[0]); errors.Is(err, state.ErrUnavailable) {
-			return
+			return false
 		}
 		w.pending = w.pending[1:]
 	}
-	// If the cluster's time agrees with a confirmed system clock, all dates so far are correct. If
-	// the system clock is behind and can be trusted, move the cluster's time back. Only the leader
-	// does that. The clock is trusted if its date is plausible, and either a time server has
-	// confirmed it or it was set back within rewindWindow.
-	switch offset := systemNow.StepSince(clusterNow); {
-	case offset == 0 && confirmed:
-		w.unconfirmedSince, w.earliest = time.Time{}, clusterNow
-	case offset < 0 && w.leading && clock.Plausible(systemNow.Wall) && (confirmed || time.Now().Before(w.rewindUntil)):
-		w.rewind(ctx, systemNow, offset)
-	}
+	return true
+}
+
+// trustsSystemClock reports whether the system clock's date is plausible, and either a time server
+// has confirmed it or it was set back within rewindWindow.
+func (w *Watcher) trustsSystemClock(now clock.Reading, confirmed bool) bool {
+	return clock.Plausible(now.Wall) && (confirmed || time.Now().Before(w.rewindUntil))
 }
 
 // noteStep logs a step of the clock and, on the leader, queues the shift that corrects the dates.
