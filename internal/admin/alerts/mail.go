@@ -122,14 +122,7 @@ func (m *mailer) runSession(conn net.Conn, s *Setting, msg message) *sendError {
 		return s.newSendError("security", "start session", err)
 	}
 	if s.Username != "" {
-		auth := sasl.NewPlainClient("", s.Username, s.Password)
-		if !c.SupportsAuth(sasl.Plain) && c.SupportsAuth(sasl.Login) {
-			auth = &loginAuth{s.Username, s.Password}
-		}
-		if err := c.Auth(auth); err != nil {
-			if reply, ok := errors.AsType[*smtp.SMTPError](err); ok && reply.EnhancedCode == microsoftAuthDisabled {
-				err = fmt.Errorf("%s (%w)", microsoftAdvice, err)
-			}
+		if err := logInSMTP(c, s); err != nil {
 			return s.newSendError("password", "log in", err)
 		}
 	}
@@ -162,6 +155,19 @@ func (m *mailer) runSession(conn net.Conn, s *Setting, msg message) *sendError {
 		rejected.partial = true
 	}
 	return rejected
+}
+
+// logInSMTP logs in with the SASL mechanism PLAIN, or with LOGIN if the server offers that instead.
+func logInSMTP(c *smtp.Client, s *Setting) error {
+	auth := sasl.NewPlainClient("", s.Username, s.Password)
+	if !c.SupportsAuth(sasl.Plain) && c.SupportsAuth(sasl.Login) {
+		auth = &loginAuth{s.Username, s.Password}
+	}
+	err := c.Auth(auth)
+	if reply, ok := errors.AsType[*smtp.SMTPError](err); ok && reply.EnhancedCode == microsoftAuthDisabled {
+		return fmt.Errorf("%s (%w)", microsoftAdvice, err)
+	}
+	return err
 }
 
 // loginAuth implements the SASL LOGIN mechanism. The slice holds the answers that remain to be

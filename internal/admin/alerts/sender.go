@@ -44,7 +44,8 @@ func (m *Monitor) runSender(ctx context.Context) {
 		if m.clearFailure(setting) {
 			notBefore, backoff = time.Time{}, minInterval
 		}
-		if setting == nil || len(m.confirmedRecipients(ctx, setting)) == 0 {
+		isEmailOff := setting == nil
+		if isEmailOff || len(m.confirmedRecipients(ctx, setting)) == 0 {
 			continue
 		}
 		// Leave the sending to another node if that node emails every kind of problem.
@@ -63,7 +64,8 @@ func (m *Monitor) runSender(ctx context.Context) {
 			backoff, waited = minInterval, false
 			notBefore = time.Now().Add(backoff)
 		} else {
-			notBefore, backoff = time.Now().Add(backoff), min(2*backoff, maxRetryDelay)
+			notBefore = time.Now().Add(backoff)
+			backoff = min(2*backoff, maxRetryDelay)
 		}
 	}
 }
@@ -76,9 +78,10 @@ func (m *Monitor) coveredKindSet(ctx context.Context) int {
 	// If this node cannot send, it yields to any node that can, whatever that node's ID.
 	selfCannotSend := m.report(query{}).cannotSend()
 	for _, node := range slices.Sorted(slices.Values(m.opts.Peers())) {
-		// Stop once all kinds are covered. Also stop at the first node with a higher ID than this
-		// one, because this node takes precedence over the rest if it can send.
-		if covered >= kindSetOf(health.LatestRelease) || node > m.opts.Self && !selfCannotSend {
+		coversAllKinds := covered >= kindSetOf(health.LatestRelease)
+		// The peers are sorted, so from the first higher ID on, this node precedes all the rest.
+		selfTakesPrecedence := node > m.opts.Self && !selfCannotSend
+		if coversAllKinds || selfTakesPrecedence {
 			break
 		}
 		if r, ok := m.queryPeer(ctx, node, query{KindSet: true}); ok && !r.cannotSend() {
@@ -92,22 +95,25 @@ func (m *Monitor) coveredKindSet(ctx context.Context) int {
 // has recurred after the repeat interval, or if it needs a reminder.
 func (m *Monitor) dueProblems(problems []Problem, s *Setting, coveredKindSet int) []Problem {
 	ages := m.history.ages()
-	return slices.DeleteFunc(problems, func(p Problem) bool {
+	isDue := func(p Problem) bool {
 		reason := m.reason(p)
-		// This node emails a kind only if it is emailed at all and no other node covers it. A
-		// problem must also have lasted for its EmailDelay. Returning true omits the problem.
+		// This node emails a kind only if it is emailed at all and no other node covers it.
 		isOurs := reason.EmailedSince != health.NeverEmailed && kindSetOf(reason.EmailedSince) > coveredKindSet
 		if !isOurs || p.age() < reason.EmailDelay {
-			return true
+			return false
 		}
 		secondsSinceSent, wasSent := ages[m.history.keyOf(p)]
+		if !wasSent {
+			return true
+		}
 		// Omit a problem that has already been emailed if it is a one-time event, if the email was
 		// too recent, or if the problem has lasted without a break since the email. A lasting
 		// problem becomes due again when its history entry expires (see reminderInterval).
 		isTooSoon := secondsSinceSent < s.RepeatMinutes*60
 		hasLasted := p.Seconds >= secondsSinceSent
-		return wasSent && (reason.IsEvent || isTooSoon || hasLasted)
-	})
+		return !reason.IsEvent && !isTooSoon && !hasLasted
+	}
+	return slices.DeleteFunc(problems, func(p Problem) bool { return !isDue(p) })
 }
 
 // confirmedRecipients returns the recipients of s that may get alerts now. A recipient gets none once it

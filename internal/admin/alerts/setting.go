@@ -62,19 +62,29 @@ func validateSetting(_ context.Context, s Setting, old *Setting) (Setting, error
 			return s, api.Invalid("to", "must be addresses such as name@example.org")
 		}
 	}
-	switch {
-	case s.Username == "" && s.Password != "":
-		return s, api.Invalid("username", "is required with a password")
-	case s.Username == "": // no login, so no password is needed
-	case s.Security == securityNone && s.Host != "localhost" && !ip.IsLoopback():
+	if s.Username == "" {
+		if s.Password != "" {
+			return s, api.Invalid("username", "is required with a password")
+		}
+		return s, nil // no login, so no password is needed
+	}
+	isLoopback := s.Host == "localhost" || ip.IsLoopback()
+	if s.Security == securityNone && !isLoopback {
 		return s, api.Invalid("security", "must be starttls or tls to send a password")
-	case s.Password != "": // the request has its own password
+	}
+	if s.Password != "" {
+		return s, nil
+	}
 	// Reuse the saved password only for the same server and username. Otherwise someone could learn
 	// the password by having it sent to their own server.
-	case old == nil || old.Host != s.Host || old.Port != s.Port || old.Security != s.Security || old.Username != s.Username:
+	if old == nil || !s.hasSameLogin(old) {
 		return s, api.Invalid("password", "is required for a new server or username")
-	default:
-		s.Password = old.Password
 	}
+	s.Password = old.Password
 	return s, nil
+}
+
+// hasSameLogin reports whether two settings log in to the same server as the same user.
+func (s *Setting) hasSameLogin(other *Setting) bool {
+	return s.Host == other.Host && s.Port == other.Port && s.Security == other.Security && s.Username == other.Username
 }

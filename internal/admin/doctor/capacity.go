@@ -128,7 +128,8 @@ func (c CapacityTest) growAudience(ctx context.Context, n *scratchNode, w io.Wri
 	_ = retry.Sleep(ctx, c.Step) // for the node to finish starting
 	// The simulated viewers use more CPU than the node does. Stop once the node uses a third of the
 	// budget, because the next doubling would no longer fit on the machine.
-	for viewerCount := min(initialViewers, c.MaxViewers); viewerCount <= c.MaxViewers && last.cores < budgetCores()/3; viewerCount *= 2 {
+	hasCPULeft := func() bool { return last.cores < budgetCores()/3 }
+	for viewerCount := min(initialViewers, c.MaxViewers); viewerCount <= c.MaxViewers && hasCPULeft(); viewerCount *= 2 {
 		joining := viewerCount - last.viewers
 		for range joining {
 			v := &viewer.Push{URL: n.streamURL, TLS: n.tls, Counts: &counters}

@@ -236,18 +236,25 @@ func (d *download) sendFor(ctx context.Context, length time.Duration) (int64, er
 		if elapsed := time.Since(began); elapsed >= length {
 			return int64(float64(mean-before) * 8 / elapsed.Seconds()), nil
 		}
-		// Allow every phone the same number of bytes: a little more than the slowest one has
-		// received, but no more than maxPhoneRate permits.
-		age := time.Since(d.startedAt).Seconds()
-		lead := minLeadBytes + int64(float64(least)/age*leadTime.Seconds())
-		allowed := min(least+lead, int64(age*maxPhoneRate/8))
-		for i, p := range d.phones {
-			if p.gone.Load() {
-				return 0, p.lost()
-			}
-			p.allowed.Store(d.offsets[i] + allowed)
-			retry.Wake(p.wake)
+		if err := d.supplyPhones(least); err != nil {
+			return 0, err
 		}
 	}
 	return 0, ctx.Err()
+}
+
+// supplyPhones allows every phone the same number of bytes: a little more than the slowest one has
+// received (least), but no more than maxPhoneRate permits. It fails if a phone has left.
+func (d *download) supplyPhones(least int64) error {
+	age := time.Since(d.startedAt).Seconds()
+	lead := minLeadBytes + int64(float64(least)/age*leadTime.Seconds())
+	allowed := min(least+lead, int64(age*maxPhoneRate/8))
+	for i, p := range d.phones {
+		if p.gone.Load() {
+			return p.lost()
+		}
+		p.allowed.Store(d.offsets[i] + allowed)
+		retry.Wake(p.wake)
+	}
+	return nil
 }

@@ -40,11 +40,14 @@ func (t Topology) Gateway(owner, current string) (gateway string, settled bool) 
 	}
 	settled = true
 	for _, v := range all {
+		// A node that is not linked has not reported its link to the owner, so it may be anywhere.
 		isOutside, linked := t.Statuses.Outside(v.ID, owner)
 		linked = linked && v.Connectivity != nil
 		isOutside = isOutside && linked
+		if v.Draining || v.ID == owner {
+			continue
+		}
 		switch {
-		case v.Draining || v.ID == owner: // not a candidate
 		// Keep the current gateway even while it is unreachable.
 		case v.ID == current && (isOutside || !linked):
 			return current, true

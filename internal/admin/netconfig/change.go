@@ -89,7 +89,8 @@ func (s *Service) merge(c Change) (next settings, err error) {
 	}
 	setPort := func(l listener, on bool, port *int) {
 		requireUnlocked(l.name, l.name)
-		switch _, wasOn := next.Ports[l.name]; {
+		_, wasOn := next.Ports[l.name] // a listener is on if it has an entry
+		switch {
 		case !on:
 			delete(next.Ports, l.name)
 		case port != nil:
@@ -152,8 +153,13 @@ func (s *Service) check(next settings) error {
 	if err := s.checkPorts(next); err != nil {
 		return err
 	}
-	// Finally, validate the whole configuration, and attribute its first problem to a field.
-	_, err = next.apply(base)
+	return checkWholeConfig(next, base)
+}
+
+// checkWholeConfig validates the configuration that results from the settings, and attributes its
+// first problem to a field.
+func checkWholeConfig(next settings, base *config.Config) error {
+	_, err := next.apply(base)
 	problems, ok := errors.AsType[config.Problems](err)
 	if !ok {
 		return err // nil if the configuration is valid

@@ -79,18 +79,9 @@ func (s *Store) isAdminPassword(ctx context.Context, a *auth.Auth, password stri
 	ctx = context.WithoutCancel(ctx) // on a slow SD card, unpacking can outlast the request's deadline
 	all, listErr := s.list(ctx)
 	for _, e := range all {
-		// Unpacking a backup is slow, so s.owners caches the result. It holds nil for a damaged
-		// backup.
-		found, known := s.owners[e.id()]
-		if !known {
-			var err error
-			found, err = s.readOwners(ctx, e)
-			if errors.Is(err, backup.ErrDamaged) || errors.Is(err, backup.ErrNotBackup) || errors.Is(err, fsm.ErrDamaged) {
-				s.log.Warn("ignoring damaged backup", "name", e.name(), "error", err)
-			} else if err != nil {
-				return false, s.unreadableError(err)
-			}
-			s.owners[e.id()] = found
+		found, err := s.cachedOwners(ctx, e)
+		if err != nil {
+			return false, s.unreadableError(err)
 		}
 		if found == nil {
 			continue // the backup is damaged, so try the next older one
@@ -105,6 +96,23 @@ func (s *Store) isAdminPassword(ctx context.Context, a *auth.Auth, password stri
 		return false, s.unreadableError(listErr)
 	}
 	return false, nil
+}
+
+// cachedOwners returns a backup's administrators, or nil if the backup is damaged. It caches both
+// results, because unpacking a backup is slow. The caller must hold s.inspecting.
+func (s *Store) cachedOwners(ctx context.Context, e entry) (*owners, error) {
+	if found, known := s.owners[e.id()]; known {
+		return found, nil
+	}
+	found, err := s.readOwners(ctx, e)
+	isDamaged := errors.Is(err, backup.ErrDamaged) || errors.Is(err, backup.ErrNotBackup) || errors.Is(err, fsm.ErrDamaged)
+	if isDamaged {
+		s.log.Warn("ignoring damaged backup", "name", e.name(), "error", err)
+	} else if err != nil {
+		return nil, err
+	}
+	s.owners[e.id()] = found
+	return found, nil
 }
 
 // unreadableError logs the cause, and returns an error that is safe to show to anyone.

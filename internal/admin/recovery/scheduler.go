@@ -66,7 +66,7 @@ type pass struct {
 // job is the schedule of one location.
 type job struct {
 	location location
-	saved    uint64 // index of the last backup
+	saved    uint64 // Source.Index at the last backup; 0 before the first, and after a failure
 	due      time.Time
 	interval time.Duration
 	err      error
@@ -136,10 +136,10 @@ func (s *Scheduler) backUp(ctx context.Context, force bool) (err error) {
 	}
 	var outcome pass
 	for _, j := range s.jobs {
-		if _, inBucket := j.location.(bucketLocation); inBucket && s.src.BucketWaits != nil && s.src.BucketWaits(ctx) {
+		if s.isPostponed(ctx, j) {
 			continue
 		}
-		if force || j.saved != s.src.Index() && !time.Now().Before(j.due) {
+		if force || s.isDue(j) {
 			err = errors.Join(err, s.runJob(ctx, j, force))
 		}
 		if j.err != nil {
@@ -157,6 +157,17 @@ func (s *Scheduler) backUp(ctx context.Context, force bool) (err error) {
 		}
 	}
 	return err
+}
+
+// isPostponed reports whether a job backs up to the bucket, and the bucket gets no backups now.
+func (s *Scheduler) isPostponed(ctx context.Context, j *job) bool {
+	_, inBucket := j.location.(bucketLocation)
+	return inBucket && s.src.BucketWaits != nil && s.src.BucketWaits(ctx)
+}
+
+// isDue reports whether a job's backup is out of date, and the time for the next one has come.
+func (s *Scheduler) isDue(j *job) bool {
+	return j.saved != s.src.Index() && !time.Now().Before(j.due)
 }
 
 // runJob backs up to one location and schedules the next backup.

@@ -130,7 +130,8 @@ func sourceResult(s *broadcast.Status) health.Result {
 	// The source is gone, or the fallback video plays in its place, which is only a warning. A
 	// fallback that plays a station's schedule is intended, and is no problem. The result is Quiet
 	// (it raises no alert), unless withSilentSources replaces it.
-	if s.State != broadcast.Running || s.Fallback && !s.Scheduled {
+	fallbackReplacesSource := s.Fallback && !s.Scheduled
+	if s.State != broadcast.Running || fallbackReplacesSource {
 		r := SourceLost.Broken(id, "")
 		r.Finding, r.Warning, r.Quiet = vitals.SourceLost, s.Fallback, true
 		return r

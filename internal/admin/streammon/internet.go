@@ -91,17 +91,8 @@ func (m *Monitor) internet(ctx context.Context, s *broadcast.Status, server stri
 		if hasMedia {
 			f = m.flowTo(ctx, s.ID, server)
 		}
-		// With a safety delay, the server plays from a buffer. The reserve is what is left of that
-		// buffer, so the rest of the delay is media that has not arrived yet.
 		if hasMedia && isDelayed {
-			// If no node is sending the stream to the server, treat it as a stalled flow.
-			f = cmp.Or(f, &Flow{Stalled: true})
-			f.Backlog = delay - reserve
-			// The reserve hides lateness from viewers, but not the video that is left out to catch
-			// up. Clear the backlog, so that update reports the withheld video instead.
-			if f.Withheld && !f.Stalled && reserve > 0 {
-				f.Backlog = 0
-			}
+			f = withDelayBacklog(f, delay, reserve)
 		}
 		if f != nil && f.Capacity > 0 && !f.Stalled {
 			m.setLineRate(f.Capacity, false) // measured by the stream, not by a test
@@ -118,6 +109,27 @@ func (m *Monitor) internet(ctx context.Context, s *broadcast.Status, server stri
 			in.Viewers = vitals.Everything
 		}
 	}
+	m.adviseBitRate(in, s)
+	return in
+}
+
+// withDelayBacklog sets the backlog in the flow of a stream with a safety delay, and returns the
+// flow. The server plays such a stream from a buffer. The reserve is what is left of that buffer,
+// so the rest of the delay is media that has not arrived yet.
+func withDelayBacklog(f *Flow, delay, reserve time.Duration) *Flow {
+	// If no node is sending the stream to the server, treat it as a stalled flow.
+	f = cmp.Or(f, &Flow{Stalled: true})
+	f.Backlog = delay - reserve
+	// The reserve hides lateness from viewers, but not the video that is left out to catch up.
+	// Clear the backlog, so that reception.update reports the withheld video instead.
+	if f.Withheld && !f.Stalled && reserve > 0 {
+		f.Backlog = 0
+	}
+	return f
+}
+
+// adviseBitRate sets in.Advised, and in.LineRate if it is known. in.Line must already be set.
+func (m *Monitor) adviseBitRate(in *vitals.Internet, s *broadcast.Status) {
 	// The advised bit rate is needed when the stream does not fit the line. So derive it from the
 	// stream's own rate, and lower it below if the line has a current measurement.
 	in.Advised = recommend(int64(max(s.Vitals.BitRate, s.Info.Rates[media.Main].Average)))
@@ -128,9 +140,9 @@ func (m *Monitor) internet(ctx context.Context, s *broadcast.Status, server stri
 	rate := m.lineRate()
 	isCurrent := rate.tested && fits || time.Since(rate.at) <= recoveryTime
 	if rate.bits > 0 && in.Line != vitals.Nothing && isCurrent {
-		in.LineRate, in.Advised = rate.bits, min(in.Advised, recommend(rate.bits))
+		in.LineRate = rate.bits
+		in.Advised = min(in.Advised, recommend(rate.bits))
 	}
-	return in
 }
 
 // flowTo returns the flow of a stream to the server, or nil if there is none. If this node does not

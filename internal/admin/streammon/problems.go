@@ -56,6 +56,9 @@ type entry struct {
 	queuedAt time.Time
 }
 
+// isClosed reports whether the entry's session is no longer open on this node.
+func (e *entry) isClosed() bool { return e.stream == "" }
+
 func (r report) equal(other report) bool { return reflect.DeepEqual(r, other) }
 
 func openProblemLog(o Options) *problemLog {
@@ -84,7 +87,7 @@ func (l *problemLog) update(open []broadcast.Status, get func(media.LiveID) (bro
 	entries := slices.Clone(l.entries)
 	l.mu.Unlock()
 	for _, e := range entries {
-		if e.stream == "" { // only this goroutine writes stream and report
+		if e.isClosed() { // only this goroutine writes stream and report
 			continue
 		}
 		r, stream := e.report, e.stream
@@ -94,19 +97,8 @@ func (l *problemLog) update(open []broadcast.Status, get func(media.LiveID) (bro
 			r.Problems, r.LostNode = open[i].Vitals.History, lostNode(&open[i], l.o.Self)
 			open = slices.Delete(open, i, i+1)
 		} else {
-			// The session is no longer open here. It has ended, moved to another node, or rolled
-			// over. After a rollover, the next session keeps its final problems in Cleared.
-			s, _ := get(stream)
-			hasMoved := s.Session == r.Session && s.State.IsOpen()
-			if s.Session == r.Session && len(s.Vitals.History) > 0 {
-				r.Problems = s.Vitals.History
-			} else if s.Session == broadcast.NextSession(r.Session) && len(s.Vitals.Cleared) > 0 {
-				r.Problems = s.Vitals.Cleared
-			}
-			// The report is final only if this node saw the session end as its ingest node. It did
-			// not if the session has moved, or if this node only kept it open for an unreachable
-			// node.
-			r.Final = !hasMoved && r.LostNode == ""
+			status, _ := get(stream)
+			r = closingReport(r, &status)
 			stream = "" // closes the entry
 		}
 		l.mu.Lock()
@@ -124,6 +116,22 @@ func (l *problemLog) update(open []broadcast.Status, get func(media.LiveID) (bro
 	}
 }
 
+// closingReport completes the report of a session that is no longer open here, from its stream's
+// current status. The session has ended, moved to another node, or rolled over.
+func closingReport(r report, s *broadcast.Status) report {
+	hasMoved := s.Session == r.Session && s.State.IsOpen()
+	if s.Session == r.Session && len(s.Vitals.History) > 0 {
+		r.Problems = s.Vitals.History
+	} else if s.Session == broadcast.NextSession(r.Session) && len(s.Vitals.Cleared) > 0 {
+		// After a rollover, the next session keeps this one's final problems in Cleared.
+		r.Problems = s.Vitals.Cleared
+	}
+	// The report is final only if this node saw the session end as its ingest node. It did not if
+	// the session has moved, or if this node only kept it open for an unreachable node.
+	r.Final = !hasMoved && r.LostNode == ""
+	return r
+}
+
 // due queues the reports that should be saved now, and returns all queued reports that are not
 // saved yet. isNew is true if this call has queued one. It also forgets the closed reports that are
 // saved, and those that are older than the newest maxUnsaved closed ones.
@@ -133,16 +141,15 @@ func (l *problemLog) due() (all map[*entry]report, isNew bool) {
 	all = map[*entry]report{}
 	closed := 0
 	for i, e := range slices.Backward(l.entries) {
-		if e.stream == "" {
+		if e.isClosed() {
 			closed++
 			if e.equal(e.saved) || closed > maxUnsaved {
 				l.entries = slices.Delete(l.entries, i, i+1)
 				continue
 			}
 		}
-		// A report is due when it is closed, when it has a new kind of problem, or after
-		// saveInterval.
-		isDue := e.stream == "" || len(e.Problems) > len(e.queued.Problems) || time.Since(e.queuedAt) >= saveInterval
+		hasNewKindOfProblem := len(e.Problems) > len(e.queued.Problems)
+		isDue := e.isClosed() || hasNewKindOfProblem || time.Since(e.queuedAt) >= saveInterval
 		if isDue && !e.equal(e.queued) {
 			e.queued, e.queuedAt, isNew = e.report, time.Now(), true
 		}

@@ -44,7 +44,12 @@ type progress struct {
 // upload returns the progress of a broadcast's recordings. It returns nil if there is nothing to upload.
 func (m *Monitor) upload(ctx context.Context, parts []part) *replayUpload {
 	server := cmp.Or(m.PublicServer(), m.o.Self) // this node may be the server
-	u := &replayUpload{Server: m.o.Nodes.NameOf(server), Connected: server == m.o.Self || m.o.Agent.Alive(server), Held: m.o.OnSpareLine()}
+	isServer := server == m.o.Self
+	u := &replayUpload{
+		Server:    m.o.Nodes.NameOf(server),
+		Connected: isServer || m.o.Agent.Alive(server),
+		Held:      m.o.OnSpareLine(),
+	}
 	deadline := time.Now().Add(uploadTimeout)
 	var all []progress
 	anyShort := false
@@ -61,7 +66,7 @@ func (m *Monitor) upload(ctx context.Context, parts []part) *replayUpload {
 			continue
 		// This node is the public server. Only a recording of which another node has more (a
 		// "short" one) is still being uploaded.
-		case server == m.o.Self:
+		case isServer:
 			if !m.o.Replicas.IsShort(ctx, p.recording) {
 				continue
 			}
@@ -72,7 +77,8 @@ func (m *Monitor) upload(ctx context.Context, parts []part) *replayUpload {
 			all = append(all, found)
 		}
 	}
-	if len(all) == 0 || server == m.o.Self && !anyShort {
+	hasEverythingHere := isServer && !anyShort
+	if len(all) == 0 || hasEverythingHere {
 		return nil
 	}
 	u.Percent = totalPercent(all)
@@ -161,7 +167,10 @@ func (m *Monitor) IsPartial(ctx context.Context, v *catalog.Video) bool {
 func (m *Monitor) isPartial(ctx context.Context, r catalog.Recording) bool {
 	replicas := m.o.Replicas
 	isAvailable := replicas.HasWhole(r.Session, m.o.Self, r.Bytes) || replicas.Better(r.Session)
-	return !isAvailable && replicas.IsShort(ctx, r.Session) || m.endedWithoutIngest(ctx, r.Session)
+	if !isAvailable && replicas.IsShort(ctx, r.Session) {
+		return true
+	}
+	return m.endedWithoutIngest(ctx, r.Session)
 }
 
 // MarkPartialReplays records which replays are partial, until ctx ends. Remote instances show a

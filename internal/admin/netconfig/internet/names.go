@@ -117,9 +117,8 @@ func (s *Service) runPublicName(ctx context.Context) {
 	if !isOpen {
 		s.public.manager.Store(nil)
 	}
-	// There is nothing to do for a closed node that has never published its name, or for a name
-	// that another node uses.
-	if !isOpen && !current.PublicRecord.Address.IsValid() || s.belongsToOtherNode(current.Account.Name) {
+	isUnused := !isOpen && !current.PublicRecord.Address.IsValid() // closed, and never published
+	if isUnused || s.belongsToOtherNode(current.Account.Name) {
 		return
 	}
 	host, client, ready := current.Account.Name, dyndns.New(current.Account), newSignal()
@@ -132,7 +131,7 @@ func (s *Service) runPublicName(ctx context.Context) {
 		// The certificate authority validates the name through port 443, so wait for the router.
 		s.awaitMapping(ctx)
 	}
-	isWaiting := isOpen
+	certifyIsWaiting := isOpen
 	for record, err := range client.Follow(ctx, host, current.PublicRecord, s.addressFinder(client)) {
 		s.report(&s.public, host, err)
 		s.record(current.Account, func(next *settings) {
@@ -144,10 +143,10 @@ func (s *Service) runPublicName(ctx context.Context) {
 		})
 		// After the first successful update, wait until DNS serves the address, and then let
 		// certify order the certificate.
-		if err == nil && isWaiting {
+		if err == nil && certifyIsWaiting {
 			client.AwaitAddress(ctx, host, record.Address)
 			ready.send()
-			isWaiting = false
+			certifyIsWaiting = false
 		}
 	}
 }
