@@ -124,10 +124,7 @@ func (c *Call) decodeBody(contentType, boundary string, dst any) error {
 	case c.Request.ContentLength == 0 && contentType == "":
 		tree = map[string]any{}
 	case contentType == TypeJSON:
-		var data []byte
-		if data, err = ReadAtMost(c.Request.Body, c.Op.maxText()); err == nil {
-			tree, err = schema.FromJSON(data)
-		}
+		tree, err = readJSONTree(c.Request.Body, c.Op.maxText())
 	case c.Op.Native:
 		return c.UnsupportedMediaType()
 	case contentType == TypeForm:
@@ -168,6 +165,15 @@ func ConvertReadError(err error) error {
 		status = http.StatusRequestTimeout
 	}
 	return &Error{Status: status, Detail: "The request body is incomplete.", Cause: err}
+}
+
+// readJSONTree parses JSON of at most limit bytes into a tree for schema.Decode.
+func readJSONTree(r io.Reader, limit int64) (any, error) {
+	data, err := ReadAtMost(r, limit)
+	if err != nil {
+		return nil, err
+	}
+	return schema.FromJSON(data)
 }
 
 // readForm parses a URL-encoded form of at most limit bytes into a tree for schema.Decode.

@@ -107,35 +107,11 @@ func (m ErrorMap) Convert(err error) *Error {
 			Detail: "Too many attempts. Try again later.",
 		}
 	case errors.As(err, &refusal):
-		apiErr = CodeErrorf(http.StatusBadRequest, refusal.Code, refusal.Text)
-		if s, ok := m.Statuses[refusal.Code]; ok {
-			apiErr.Status = s
-		}
-		if c, ok := m.Codes[refusal.Code]; ok {
-			apiErr.Code = c
-		}
-		return apiErr
-	case errors.Is(err, state.ErrUnavailable) && errors.Is(err, state.ErrDiskFull):
-		return &Error{
-			Status: http.StatusServiceUnavailable, Code: CodeUnavailable, RetryAfter: unavailableRetryAfter, Cause: err,
-			Detail: "The server's disk is full. Delete videos, or ask an administrator to free up space.",
-		}
-	case errors.Is(err, state.ErrUnavailable) && errors.Is(err, state.ErrDiskFailed):
-		return &Error{
-			Status: http.StatusServiceUnavailable, Code: CodeUnavailable, RetryAfter: unavailableRetryAfter, Cause: err,
-			Detail: "The server's disk does not accept writes, so the change was not saved. An administrator can see what to do in Admin.",
-		}
-	case errors.Is(err, state.ErrUnavailable) && errors.Is(err, state.ErrNoQuorum):
-		return &Error{
-			Status: http.StatusServiceUnavailable, Code: CodeUnavailable, RetryAfter: unavailableRetryAfter, Cause: err,
-			Detail: "This server cannot reach the rest of its cluster (no quorum), so the change was not saved. " +
-				"Try again when the connection is back.",
-		}
+		return m.convertRefusal(refusal)
 	case errors.Is(err, state.ErrUnavailable):
 		return &Error{
 			Status: http.StatusServiceUnavailable, Code: CodeUnavailable, RetryAfter: unavailableRetryAfter, Cause: err,
-			Detail: "The server cannot save changes right now. Try again in a moment. " +
-				"If the problem persists, ask an administrator to check Admin > System > Servers.",
+			Detail: unavailableDetail(err),
 		}
 	case errors.Is(err, state.ErrUnknownOutcome):
 		return &Error{
@@ -150,6 +126,32 @@ func (m ErrorMap) Convert(err error) *Error {
 		return &Error{Status: http.StatusServiceUnavailable, Detail: "The request was canceled or timed out.", Cause: err}
 	}
 	return &Error{Status: http.StatusInternalServerError, Detail: internalErrorMessage, Cause: err}
+}
+
+func (m ErrorMap) convertRefusal(refusal *state.Refusal) *Error {
+	e := CodeErrorf(http.StatusBadRequest, refusal.Code, refusal.Text)
+	if status, ok := m.Statuses[refusal.Code]; ok {
+		e.Status = status
+	}
+	if code, ok := m.Codes[refusal.Code]; ok {
+		e.Code = code
+	}
+	return e
+}
+
+// unavailableDetail tells the user why the replicated state cannot be changed, and what to do.
+func unavailableDetail(err error) string {
+	switch {
+	case errors.Is(err, state.ErrDiskFull):
+		return "The server's disk is full. Delete videos, or ask an administrator to free up space."
+	case errors.Is(err, state.ErrDiskFailed):
+		return "The server's disk does not accept writes, so the change was not saved. An administrator can see what to do in Admin."
+	case errors.Is(err, state.ErrNoQuorum):
+		return "This server cannot reach the rest of its cluster (no quorum), so the change was not saved. " +
+			"Try again when the connection is back."
+	}
+	return "The server cannot save changes right now. Try again in a moment. " +
+		"If the problem persists, ask an administrator to check Admin > System > Servers."
 }
 
 // Problem returns the response body for e.

@@ -156,45 +156,64 @@ func describeParameters(o *Operation, gen *schema.Generator) []any {
 // describeResponses lists an operation's successful response and its foreseeable errors.
 func describeResponses(o *Operation, gen *schema.Generator) schema.Object {
 	success := schema.Object{"description": http.StatusText(o.Status)}
-	switch {
-	case o.Reply == nil:
-	case o.Reply == reflect.TypeFor[Raw]() && o.ReplyType == TypeJPEG:
-		content := schema.Object{}
-		// Local images are JPEG, but remote images are served in their original format.
-		for _, contentType := range []string{TypeJPEG, TypePNG, TypeWebP} {
-			content[contentType] = schema.Object{"schema": schema.Object{"type": "string", "contentMediaType": contentType}}
-		}
-		success["content"] = content
-	case o.ReplyType == TypeMP4:
-		success["content"] = schema.Object{o.ReplyType: schema.Object{}}
-	case o.Reply == reflect.TypeFor[Raw]() && strings.HasPrefix(o.ReplyType, "text/"):
-		success["content"] = schema.Object{o.ReplyType: schema.Object{"schema": schema.Object{"type": "string"}}}
-	case o.Reply == reflect.TypeFor[Raw]():
-		success["content"] = schema.Object{o.ReplyType: schema.Object{"schema": schema.Object{"type": "object"}}}
-	default:
-		success["content"] = schema.Object{o.ReplyType: schema.Object{"schema": gen.Reply(o.Reply)}}
+	if o.Reply != nil {
+		success["content"] = replyContent(o, gen)
 	}
 	responses := schema.Object{strconv.Itoa(o.Status): success}
 	problem := schema.Object{"$ref": "#/components/responses/Problem"}
-	for _, p := range []struct {
-		status  int
-		applies bool
-	}{
-		{http.StatusBadRequest, o.Query != nil || o.Body != nil},
-		{http.StatusUnauthorized, o.Access != Anyone || o.Subject == VideoSubject || o.Subject == LiveSubject || o.SkipAuth},
-		{http.StatusForbidden, o.Access != Anyone && o.Access != User || o.Subject == VideoSubject || o.Subject == LiveSubject},
-		{http.StatusNotFound, strings.Contains(o.Path, "{")},
-		{http.StatusRequestEntityTooLarge, o.Body != nil},
-		{http.StatusUnsupportedMediaType, o.Body != nil},
-		{http.StatusTooManyRequests, o.SkipAuth}, // SkipAuth includes the login routes, which are rate-limited
-	} {
-		if p.applies {
-			responses[strconv.Itoa(p.status)] = problem
-		}
+	for _, status := range foreseeableErrors(o) {
+		responses[strconv.Itoa(status)] = problem
 	}
 	if o.AltStatus != 0 {
 		responses[strconv.Itoa(o.AltStatus)] = schema.Object{"description": "The upload is incomplete. Send the next chunk."}
 	}
 	responses["default"] = problem
 	return responses
+}
+
+// replyContent describes the body of an operation's successful response, by media type.
+func replyContent(o *Operation, gen *schema.Generator) schema.Object {
+	isRaw := o.Reply == reflect.TypeFor[Raw]()
+	switch {
+	case isRaw && o.ReplyType == TypeJPEG:
+		content := schema.Object{}
+		// Local images are JPEG, but remote images are served in their original format.
+		for _, contentType := range []string{TypeJPEG, TypePNG, TypeWebP} {
+			content[contentType] = schema.Object{"schema": schema.Object{"type": "string", "contentMediaType": contentType}}
+		}
+		return content
+	case o.ReplyType == TypeMP4:
+		return schema.Object{o.ReplyType: schema.Object{}}
+	case isRaw && strings.HasPrefix(o.ReplyType, "text/"):
+		return schema.Object{o.ReplyType: schema.Object{"schema": schema.Object{"type": "string"}}}
+	case isRaw:
+		return schema.Object{o.ReplyType: schema.Object{"schema": schema.Object{"type": "object"}}}
+	}
+	return schema.Object{o.ReplyType: schema.Object{"schema": gen.Reply(o.Reply)}}
+}
+
+// foreseeableErrors returns the error statuses that follow from an operation's declaration.
+func foreseeableErrors(o *Operation) (statuses []int) {
+	needsLogin := o.Access != Anyone
+	needsPrivilege := needsLogin && o.Access != User
+	checksVideoAccess := o.Subject == VideoSubject || o.Subject == LiveSubject
+	if o.Query != nil || o.Body != nil {
+		statuses = append(statuses, http.StatusBadRequest)
+	}
+	if needsLogin || checksVideoAccess || o.SkipAuth {
+		statuses = append(statuses, http.StatusUnauthorized)
+	}
+	if needsPrivilege || checksVideoAccess {
+		statuses = append(statuses, http.StatusForbidden)
+	}
+	if strings.Contains(o.Path, "{") {
+		statuses = append(statuses, http.StatusNotFound)
+	}
+	if o.Body != nil {
+		statuses = append(statuses, http.StatusRequestEntityTooLarge, http.StatusUnsupportedMediaType)
+	}
+	if o.SkipAuth { // includes the login routes, which are rate-limited
+		statuses = append(statuses, http.StatusTooManyRequests)
+	}
+	return statuses
 }

@@ -166,20 +166,28 @@ func allowOrigins(h http.Header) {
 // httpMethods lists the HTTP methods that operations use.
 var httpMethods = []string{http.MethodGet, http.MethodPost, http.MethodPut, http.MethodDelete}
 
-// notFound handles requests that match no operation, with 404, 405 or a CORS preflight response.
-func (s *Server) notFound(w http.ResponseWriter, r *http.Request) {
-	// Find out whether the path matches an operation with a different method.
-	var allowed []string
-	cors := false
+// methodsOfPath returns the methods with which a request's path matches an operation, and whether any
+// of those operations allows cross-origin requests.
+func (s *Server) methodsOfPath(r *http.Request) (methods []string, cors bool) {
 	for _, m := range httpMethods {
 		probe := r.Clone(r.Context())
 		probe.Method = m
-		if pattern := s.Pattern(probe); pattern != "/" && pattern != "" {
-			allowed = append(allowed, m)
-			i := slices.IndexFunc(s.operations, func(o Operation) bool { return o.Method+" "+o.Path == pattern })
-			cors = cors || i >= 0 && s.operations[i].CORS
+		pattern := s.Pattern(probe)
+		if pattern == "/" || pattern == "" {
+			continue
+		}
+		methods = append(methods, m)
+		i := slices.IndexFunc(s.operations, func(o Operation) bool { return o.Method+" "+o.Path == pattern })
+		if i >= 0 && s.operations[i].CORS {
+			cors = true
 		}
 	}
+	return methods, cors
+}
+
+// notFound handles requests that match no operation, with 404, 405 or a CORS preflight response.
+func (s *Server) notFound(w http.ResponseWriter, r *http.Request) {
+	allowed, cors := s.methodsOfPath(r)
 	switch {
 	case len(allowed) == 0:
 		s.writeError(w, r, "", Errorf(http.StatusNotFound,

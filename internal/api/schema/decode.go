@@ -106,16 +106,9 @@ func (d *decoder) field(path string, in any, exists bool, out reflect.Value, f *
 	if d.Form && in == "null" {
 		in = nil
 	}
-	// A Clearable field distinguishes three inputs: absent (unchanged), null or "" (cleared), and a
-	// value.
 	if c, ok := out.Addr().Interface().(clearable); ok {
-		if !exists {
-			return
-		}
-		// target marks the field as set. Null or "" leaves its value zero, which means "cleared".
-		target := c.target()
-		if in != nil && in != "" {
-			d.value(path, in, target, f)
+		if exists {
+			d.clearableField(path, in, c, f)
 		}
 		return
 	}
@@ -132,6 +125,16 @@ func (d *decoder) field(path string, in any, exists bool, out reflect.Value, f *
 		return
 	}
 	d.value(path, in, out, f)
+}
+
+// clearableField decodes a Clearable field that is present in the input. Such a field distinguishes
+// three inputs: absent (unchanged), null or "" (cleared), and a value.
+func (d *decoder) clearableField(path string, in any, c clearable, f *field) {
+	// target marks the field as set. Null or "" leaves its value zero, which means "cleared".
+	target := c.target()
+	if in != nil && in != "" {
+		d.value(path, in, target, f)
+	}
 }
 
 // derefKind returns the kind of t, or of its element if t is a pointer.
@@ -237,7 +240,10 @@ func (d *decoder) text(path string, in any, out reflect.Value, r *rule) {
 // isForbiddenControl reports whether c is a disallowed control character. Line breaks and tabs are
 // allowed unless singleLine is set.
 func isForbiddenControl(c rune, singleLine bool) bool {
-	return unicode.IsControl(c) && (singleLine || c != '\n' && c != '\r' && c != '\t')
+	if c == '\n' || c == '\r' || c == '\t' {
+		return singleLine
+	}
+	return unicode.IsControl(c)
 }
 
 func (d *decoder) checkEnum(path, s string, r *rule) bool {

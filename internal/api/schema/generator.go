@@ -156,7 +156,8 @@ func (g *Generator) object(t reflect.Type, isRequest bool) Object {
 	var required []any
 	for _, f := range fieldsOf(t) {
 		properties[f.name] = g.applyRules(g.schema(f.typ, isRequest), &f)
-		if f.rule.required || !isRequest && !f.omitempty {
+		isAlwaysInReply := !isRequest && !f.omitempty
+		if f.rule.required || isAlwaysInReply {
 			required = append(required, f.name)
 		}
 	}
