@@ -31,6 +31,7 @@ func (n *Node) Run(ctx context.Context) error {
 	}
 	cli := control.NewServer(n.backupAdmin(), n.log)
 
+	// The group stops its actors in the reverse of the order in which they are added.
 	g := group{log: n.log}
 	g.add(untilCanceled("replicated state", n.cluster.Run))
 	g.add(untilCanceled("cluster membership", n.agent.Run))
@@ -41,6 +42,20 @@ func (n *Node) Run(ctx context.Context) error {
 		return cli.Close(ctx, n.cfg.Data)
 	}})
 	g.add(untilCanceled("restart", n.awaitRestart))
+	n.addClusterActors(&g)
+	n.addMediaActors(&g)
+	n.addServerActors(&g)
+	n.addApplianceActors(&g)
+	g.add(n.readinessActor())
+	err = g.run(ctx, stopTimeout)
+	if errors.Is(err, ErrRestart) {
+		n.savePorts()
+	}
+	return err
+}
+
+// addClusterActors adds the work that this node shares with the other nodes.
+func (n *Node) addClusterActors(g *group) {
 	if !n.agent.Standalone() && !n.hasOwnDomain {
 		g.add(untilCanceled("domain", n.restartOnDomainChange))
 	}
@@ -61,6 +76,10 @@ func (n *Node) Run(ctx context.Context) error {
 		g.add(untilCanceled("forwarded requests", forwarded.Serve))
 		g.add(onStop("stream relay", n.relay.Close))
 	}
+}
+
+// addMediaActors adds the broadcasts, and the background work on the catalog and the recordings.
+func (n *Node) addMediaActors(g *group) {
 	g.add(untilCanceled("broadcasts", n.lives.Run))
 	g.add(untilCanceled("changes without quorum", func(ctx context.Context) error {
 		return n.offline.Run(ctx, n.cluster, func(video string) bool { return n.lives.EndPending(media.LiveID(video)) })
@@ -80,6 +99,10 @@ func (n *Node) Run(ctx context.Context) error {
 	}
 	g.add(untilCanceled("replay splitting", splitter.Run))
 	g.add(untilCanceled("uploads", n.runUploads))
+}
+
+// addServerActors adds the protocols' servers, and the jobs that start or send streams.
+func (n *Node) addServerActors(g *group) {
 	if n.floating != nil { // added before the servers, so the address is released after they stop
 		local := floating.Node{
 			Listeners:    maps.Clone(n.tcpListeners), // openListener adds to the original
@@ -96,6 +119,10 @@ func (n *Node) Run(ctx context.Context) error {
 	g.add(task("calendar", n.calendar.Run))
 	g.add(untilCanceled("stream jobs", n.jobs.Run))
 	g.add(onStop("state of sources", n.lives.PrepareStop)) // added after all sources, so it stops before them
+}
+
+// addApplianceActors adds the management of the network and of software updates.
+func (n *Node) addApplianceActors(g *group) {
 	if n.helper != nil && !n.agent.Standalone() {
 		g.add(task("spare line", n.chooseLine))
 	}
@@ -112,11 +139,6 @@ func (n *Node) Run(ctx context.Context) error {
 	}
 	g.add(task("network settings", n.network.Run))
 	g.add(untilCanceled("internet", n.internet.Run))
-	g.add(n.readinessActor())
-	if err = g.run(ctx, stopTimeout); errors.Is(err, ErrRestart) {
-		n.savePorts()
-	}
-	return err
 }
 
 // readinessActor returns the actor that marks the node ready and writes addresses.json. It removes

@@ -49,6 +49,9 @@ import (
 	"shoal/segmenter/replay"
 )
 
+// A node is built in steps, each of which embeds the previous one. Some parts need others that are
+// built after them. They reach those through n.later, whose references are set with Bind.
+
 // streams is the build step that holds the live path: the parts that carry media from sources to
 // outputs.
 type streams struct {
@@ -156,7 +159,13 @@ func newStreams(ctx context.Context, s *storage) (*streams, error) {
 	if err := n.lives.Recover(ctx); err != nil {
 		return nil, err
 	}
+	n.buildPipeline()
+	n.buildControl()
+	return n, nil
+}
 
+// buildPipeline builds the path from a source to its broadcast, with transcoding.
+func (n *streams) buildPipeline() {
 	worker := ladder.NewWorker(n.sandbox, n.encoders)
 	n.onClose(worker.Close)
 	n.agent.Handle(ladder.Service, worker.Serve)
@@ -164,6 +173,10 @@ func newStreams(ctx context.Context, s *storage) (*streams, error) {
 	// sites.
 	n.ladder = ladder.New(ladder.Options{Worker: worker, Peers: n.agent.SitePeers, Open: n.agent.Open})
 	n.pipeline = pipeline.New(n.lives, n.ladder, normalize.NewMetrics(n.metrics))
+}
+
+// buildControl builds the controller of broadcasts and the supervisor of per-stream jobs.
+func (n *streams) buildControl() {
 	n.controller = remote.New(n.lives, remote.Options{
 		Self: n.agent.ID(), Open: n.agent.Open, Draining: n.agent.RefusesEncoders, Peers: n.agent.OnlinePeers,
 		Disk:            func() (int64, bool) { d := n.store.Disk(); return max(0, d.Free-d.Reserve), d.Err == nil },
@@ -179,7 +192,6 @@ func newStreams(ctx context.Context, s *storage) (*streams, error) {
 		Log:      n.log,
 	})
 	n.agent.Handle(jobs.Service, n.jobs.Serve)
-	return n, nil
 }
 
 // newLibrary returns the library, in which the outputs look up videos and their access rules.
@@ -213,18 +225,7 @@ func (n *streams) buildBroadcasts(languageStore *languages.Store) {
 		Review:       n.review,
 		CanOmitMusic: n.upgradedTo(state.CommandSet050),
 	}
-	n.titles = titles.New(titles.Options{
-		Self: n.agent.ID(), Peers: n.agent.OnlinePeers, Open: n.agent.Open, Log: n.log, OnSet: n.playLog.TitleSet,
-		Delays: n.delays, Program: shows.Program,
-		IsWithdrawn: func(s titles.Source) bool {
-			return n.origins.Check(context.Background(), origin.OfDetails(s.Video, s.Name, s.Privacy)) != nil
-		},
-		Paused: func(id media.LiveID) bool { return n.later.lives.Get().IsPaused(id) },
-		Owner: func(id media.LiveID) (string, bool) {
-			s, ok := n.later.broadcastStatus(id)
-			return cmp.Or(s.Node, n.agent.ID()), ok && s.State.IsOpen()
-		},
-	})
+	n.titles = n.newTitles(shows)
 	n.later.titles.Bind(n.titles)
 	reg := register.New(n.catalog, n.replicas, register.Options{
 		Now: n.cluster.Now, Presenter: n.stations.Login, Shows: shows, OnReplay: n.replaySaved,
@@ -254,24 +255,7 @@ func (n *streams) buildBroadcasts(languageStore *languages.Store) {
 		InUnrecordedTalk: n.library.InUnrecordedTalk,
 		TalkHolds:        n.talkHolds,
 		NextSegment:      n.claims.NextSegment,
-		// OnAir starts a stream's safety delay, if it has one, and the features that follow its
-		// source.
-		OnAir: func(s broadcast.Status) {
-			if n.relay != nil {
-				defer n.relay.StartDelay(s.ID)
-			}
-			// An interpreter's audio has no thumbnail, titles or play log.
-			if s.LanguageOf != "" {
-				return
-			}
-			n.gallery.Want(string(s.ID))
-			// Continues means that the source has joined a broadcast that was already open.
-			if s.Continues {
-				n.titles.Continue(s.ID, s.Session)
-			}
-			n.titles.Begin(s.ID, s.Session, s.FromRehearsal)
-			n.playLog.Connected(s.ID)
-		},
+		OnAir:            n.sourceWentOnAir,
 		Rollovers: &register.Rollovers{
 			Register: reg, Catalog: n.catalog, Length: replay.Length(n.settings),
 			OnReplay: func(video string) {
@@ -304,6 +288,41 @@ func (n *streams) buildBroadcasts(languageStore *languages.Store) {
 		n.lives.Close(ctx)
 	})
 	n.onClose(n.closeBroadcasts)
+}
+
+// sourceWentOnAir starts a stream's safety delay, if it has one, and the features that follow its
+// source.
+func (n *streams) sourceWentOnAir(s broadcast.Status) {
+	if n.relay != nil {
+		defer n.relay.StartDelay(s.ID)
+	}
+	// An interpreter's audio has no thumbnail, titles or play log.
+	if s.LanguageOf != "" {
+		return
+	}
+	n.gallery.Want(string(s.ID))
+	// Continues means that the source has joined a broadcast that was already open.
+	if s.Continues {
+		n.titles.Continue(s.ID, s.Session)
+	}
+	n.titles.Begin(s.ID, s.Session, s.FromRehearsal)
+	n.playLog.Connected(s.ID)
+}
+
+// newTitles returns the store of the streams' current track titles. n.playLog must be set.
+func (n *streams) newTitles(shows station.Shows) *titles.Store {
+	return titles.New(titles.Options{
+		Self: n.agent.ID(), Peers: n.agent.OnlinePeers, Open: n.agent.Open, Log: n.log, OnSet: n.playLog.TitleSet,
+		Delays: n.delays, Program: shows.Program,
+		IsWithdrawn: func(s titles.Source) bool {
+			return n.origins.Check(context.Background(), origin.OfDetails(s.Video, s.Name, s.Privacy)) != nil
+		},
+		Paused: func(id media.LiveID) bool { return n.later.lives.Get().IsPaused(id) },
+		Owner: func(id media.LiveID) (string, bool) {
+			s, ok := n.later.broadcastStatus(id)
+			return cmp.Or(s.Node, n.agent.ID()), ok && s.State.IsOpen()
+		},
+	})
 }
 
 func (n *streams) newRestarts() restarts.Node {
