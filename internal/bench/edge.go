@@ -50,50 +50,68 @@ func (b *bench) edge(ctx context.Context) error {
 	}
 	defer stop()
 
-	var shoal, nginx edgeResult
-	var idle proc.Usage // what the nodes use without viewers
-	var copies float64  // how many times the origin sent each segment, on average
-	// The first nginx is the origin, which serves the files that ffmpeg writes. The second is the
-	// proxy cache with which the nodes are compared.
+	var result edgeComparison
 	err = b.withCluster(ctx, clusterSpec{roles: []string{"media", "media"}, pinned: true}, func(c *testCluster) error {
-		return b.withNginx(ctx, func(_, addr string) (string, error) {
+		// This nginx is the origin, which serves the files that ffmpeg writes.
+		configure := func(_, addr string) (string, error) {
 			lines, err := c.addOrigin(ctx, "http://"+addr)
 			return fmt.Sprintf(edgeOriginConf, addr, root, log, lines), err
-		}, func(origin string, _ int) error {
-			var addrs []string
-			var pids []int
-			for _, n := range c.nodes {
-				addrs, pids = append(addrs, n.http), append(pids, n.pid)
-			}
-			if shoal, err = b.watchHLS(ctx, addrs, pids, "/edge/"+origin+edgeStream); err != nil {
-				return err
-			}
-			if copies, err = originCopies(root, log); err != nil {
-				return err
-			}
-			return b.withNginx(ctx, func(dir, addr string) (string, error) {
-				return fmt.Sprintf(proxyCacheConf, dir, addr, origin), nil
-			}, func(addr string, pid int) (err error) {
-				// The nodes have no viewers while nginx is measured, so their idle usage is sampled
-				// during that time. First allow a second for their viewers to leave.
-				_ = sleep(ctx, time.Second)
-				stop := sampleAll(pids)
-				nginx, err = b.watchHLS(ctx, []string{addr}, []int{pid}, edgeStream)
-				idle = stop()
-				return err
-			})
+		}
+		return b.withNginx(ctx, configure, func(origin string, _ int) (err error) {
+			result, err = b.compareEdges(ctx, c, origin, root, log)
+			return err
 		})
 	})
 	if err != nil {
 		return err
 	}
+	return b.reportEdge(result)
+}
+
+// edgeComparison holds the measurements of the edge section.
+type edgeComparison struct {
+	shoal, nginx edgeResult
+	idle         proc.Usage // what the nodes use without viewers
+	copies       float64    // how many times the origin sent each segment, on average
+}
+
+// compareEdges measures the cluster's nodes, and then nginx's proxy cache, in front of the origin at
+// the given address. The origin serves the directory root, and log is its access log.
+func (b *bench) compareEdges(ctx context.Context, c *testCluster, origin, root, log string) (r edgeComparison, err error) {
+	var addrs []string
+	var pids []int
+	for _, n := range c.nodes {
+		addrs = append(addrs, n.http)
+		pids = append(pids, n.pid)
+	}
+	if r.shoal, err = b.watchHLS(ctx, addrs, pids, "/edge/"+origin+edgeStream); err != nil {
+		return r, err
+	}
+	if r.copies, err = originCopies(root, log); err != nil {
+		return r, err
+	}
+	configure := func(dir, addr string) (string, error) { return fmt.Sprintf(proxyCacheConf, dir, addr, origin), nil }
+	err = b.withNginx(ctx, configure, func(addr string, pid int) (err error) {
+		// The nodes have no viewers while nginx is measured, so their idle usage is sampled during
+		// that time. First allow a second for their viewers to leave.
+		_ = sleep(ctx, time.Second)
+		stop := sampleAll(pids)
+		r.nginx, err = b.watchHLS(ctx, []string{addr}, []int{pid}, edgeStream)
+		r.idle = stop()
+		return err
+	})
+	return r, err
+}
+
+func (b *bench) reportEdge(r edgeComparison) error {
+	shoal, nginx, idle := r.shoal, r.nginx, r.idle
 	// Subtract the CPU time that the nodes would have used without any viewers.
 	marginal := shoal
 	marginal.CPU -= time.Duration(idle.Cores() * float64(shoal.Wall))
 	// A figure's fields are its section, name, value, unit, upper limit (0 for none) and note.
 	return b.report.add(
 		figure{
-			"edge", "copies of each segment sent by the origin", copies, "times", 1.1,
+			"edge", "copies of each segment sent by the origin", r.copies, "times", 1.1,
 			fmt.Sprintf("%d viewers on three nodes", b.viewerCount(500)),
 		},
 		figure{"edge", "CPU per GB, three nodes together", shoal.perGB(), "s", 0, shoal.String()},
@@ -236,14 +254,16 @@ func followHLS(ctx context.Context, addr, dir string, received *atomic.Int64) er
 			return err
 		}
 		for name := range strings.FieldsSeq(playlist.String()) {
-			if !strings.HasPrefix(name, "#") && !seen[name] {
-				seen[name] = true
-				if first {
-					continue // join at the live edge
-				}
-				if err := get(name, func([]byte) {}); err != nil {
-					return err
-				}
+			isTag := strings.HasPrefix(name, "#")
+			if isTag || seen[name] {
+				continue
+			}
+			seen[name] = true
+			if first {
+				continue // join at the live edge
+			}
+			if err := get(name, func([]byte) {}); err != nil {
+				return err
 			}
 		}
 		select {

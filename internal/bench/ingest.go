@@ -151,36 +151,47 @@ func (p ingestProtocol) measure(ctx context.Context, b *bench, clip string, serv
 			group.Go(func() error {
 				// Stagger the starts, so that the streams' keyframes do not coincide.
 				_ = sleep(ctx, time.Second+time.Duration(i)*time.Second/time.Duration(streamCount))
-				args := []string{"-v", "error", "-nostdin", "-re", "-stream_loop", "-1", "-i", clip, "-c", "copy"}
-				out, err := exec.CommandContext(ctx, "ffmpeg", append(args, p.output(s.addr, streamKey(s.lives[i]))...)...).CombinedOutput()
-				// ffmpeg loops the clip forever, so any exit before the measurement ends is a
-				// failure.
-				if ctx.Err() != nil {
-					return nil
-				}
-				return errors.Join(fmt.Errorf("publishing to %s stopped: %s", s.name, bytes.TrimSpace(out)), err, s.logTail())
+				return p.publishLoop(ctx, s, clip, streamKey(s.lives[i]))
 			})
 		}
 	}
 	group.Go(func() error {
 		defer stop()
-		if err := sleep(ctx, b.opt.settle); err != nil {
-			return err
-		}
-		var samplers []*proc.Sampler
-		for _, s := range servers {
-			samplers = append(samplers, proc.Start(s.pid))
-		}
-		err := sleep(ctx, b.opt.window)
-		for i, s := range servers {
-			s.usage = samplers[i].Stop()
-		}
-		for _, s := range servers {
-			err = errors.Join(err, s.checkPlaylists())
-		}
-		return err
+		return b.sampleIngestServers(ctx, servers)
 	})
 	return group.Wait()
+}
+
+// publishLoop publishes a clip with ffmpeg until ctx ends. ffmpeg loops the clip forever, so any
+// earlier exit is a failure.
+func (p ingestProtocol) publishLoop(ctx context.Context, s *ingestServer, clip, key string) error {
+	args := []string{"-v", "error", "-nostdin", "-re", "-stream_loop", "-1", "-i", clip, "-c", "copy"}
+	args = append(args, p.output(s.addr, key)...)
+	out, err := exec.CommandContext(ctx, "ffmpeg", args...).CombinedOutput()
+	if ctx.Err() != nil {
+		return nil
+	}
+	return errors.Join(fmt.Errorf("publishing to %s stopped: %s", s.name, bytes.TrimSpace(out)), err, s.logTail())
+}
+
+// sampleIngestServers lets the servers settle, measures their usage for one window, and then checks
+// their playlists.
+func (b *bench) sampleIngestServers(ctx context.Context, servers []*ingestServer) error {
+	if err := sleep(ctx, b.opt.settle); err != nil {
+		return err
+	}
+	var samplers []*proc.Sampler
+	for _, s := range servers {
+		samplers = append(samplers, proc.Start(s.pid))
+	}
+	err := sleep(ctx, b.opt.window)
+	for i, s := range servers {
+		s.usage = samplers[i].Stop()
+	}
+	for _, s := range servers {
+		err = errors.Join(err, s.checkPlaylists())
+	}
+	return err
 }
 
 // checkPlaylists returns an error unless the server has a playlist for every stream. It checks

@@ -86,6 +86,24 @@ func (o *options) register(fs *flag.FlagSet) {
 	fs.IntVar(&o.rounds, "rounds", 5, "number of times that -compare measures each binary; push makes at most 3 rounds")
 }
 
+// isOutOfRange reports whether a duration or a count has a value that cannot be measured.
+func (o *options) isOutOfRange() bool {
+	badDuration := o.window <= 0 || o.idle <= 0 || o.streamDuration <= 0
+	badLoad := o.viewers < 0 || o.crowdViewers < 1 || o.streams < 1 || o.deliveries < 1 || o.rounds < 1
+	// The API benchmarks need at least one full page of 20 videos.
+	badSize := o.videos < 20 || o.indexed < 1 || o.peers < 1 || o.peers > 10_000
+	return badDuration || badLoad || badSize
+}
+
+// mixesModes reports whether -compare is combined with the flags for sections, or its own flags are
+// used without it.
+func (o *options) mixesModes() bool {
+	if o.compare {
+		return o.sections != "" || o.json != ""
+	}
+	return o.baseline != "" || o.baselineBin != ""
+}
+
 // bench holds the state of one run of the command.
 type bench struct {
 	opt    options
@@ -171,17 +189,11 @@ func run(ctx context.Context, args []string, out, errOut io.Writer) int {
 		fmt.Fprintln(errOut, usage, err)
 		return 2
 	}
-	badDuration := o.window <= 0 || o.idle <= 0 || o.streamDuration <= 0
-	badLoad := o.viewers < 0 || o.crowdViewers < 1 || o.streams < 1 || o.deliveries < 1 || o.rounds < 1
-	// The API benchmarks need at least one full page of 20 videos.
-	badSize := o.videos < 20 || o.indexed < 1 || o.peers < 1 || o.peers > 10_000
-	if fs.NArg() > 0 || badDuration || badLoad || badSize {
+	if fs.NArg() > 0 || o.isOutOfRange() {
 		fmt.Fprintln(errOut, usage)
 		return 2
 	}
-	hasSectionFlags := o.sections != "" || o.json != ""
-	hasBaselineFlags := o.baseline != "" || o.baselineBin != ""
-	if o.compare && hasSectionFlags || !o.compare && hasBaselineFlags {
+	if o.mixesModes() {
 		fmt.Fprintln(errOut, "bench: a baseline requires -compare, which cannot be combined with -sections or -json")
 		return 2
 	}

@@ -111,49 +111,72 @@ func (r *pushRun) measureCase(ctx context.Context, c pushCase) (err error) {
 	if err != nil {
 		return err
 	}
-	// Each slice gets one value per round. ratios compares the node's CPU use with the floor's,
-	// peerRatios compares it with the peer's, and arrival is the 95th percentile of frame latency.
-	var cpu, idleCPU, floorCPU, ratios, peerCPU, peerRatios, arrival, memory []float64
-	var stalls int64
-	// delivered is the lowest fraction of the stream that viewers received in any measurement,
-	// and load is the load generator's highest share of a core. They show whether a run is valid.
-	delivered, load := 1.0, 0.0
+	results := pushResults{delivered: 1}
 	for range min(pushRounds, r.opt.rounds) {
-		shoal, idle, err := r.measureNode(ctx, c)
-		if err != nil {
+		if err := r.measureRound(ctx, c, peer, &results); err != nil {
 			return err
 		}
-		cpu, idleCPU = append(cpu, 100*shoal.server.Cores()), append(idleCPU, 100*idle.Cores())
-		arrival = append(arrival, shoal.frameLatency.P95)
-		// This is the memory that each viewer adds, in KB.
-		memory = append(memory, 1000*mb(shoal.server.AnonPeak-idle.AnonMean)/float64(r.viewers))
-		stalls += shoal.counts.Stalls.Load()
-		delivered, load = min(delivered, r.delivered(shoal)), max(load, shoal.generator.Cores())
-		if peer.measure != nil {
-			peerResult, err := peer.measure(ctx)
-			if err != nil {
-				return fmt.Errorf("measure %s: %w", peer.name, err)
-			}
-			peerCPU = append(peerCPU, 100*peerResult.server.Cores())
-			peerRatios = append(peerRatios, shoal.server.Cores()/peerResult.server.Cores())
-			delivered, load = min(delivered, r.delivered(peerResult)), max(load, peerResult.generator.Cores())
-		}
-		if c.floor == "" { // WebTransport has no floor server to compare with
-			continue
-		}
-		floor, err := r.measureFloor(ctx, c)
-		if err != nil {
-			return fmt.Errorf("measure the floor: %w", err)
-		}
-		delivered, floorCPU = min(delivered, r.delivered(floor)), append(floorCPU, 100*floor.server.Cores())
-		if floor.server.CPU > 0 { // a very small audience may stay below the clock's resolution
-			viewerCores := shoal.server.Cores() - idle.Cores() // the floor has no ingest
-			ratios = append(ratios, viewerCores/floor.server.Cores())
-		}
 	}
+	return r.reportCase(c, peer, &results)
+}
+
+// pushResults holds the measurements of one case. Each slice gets at most one value per round.
+type pushResults struct {
+	cpu, idleCPU, floorCPU, peerCPU []float64 // in percent of a core
+	floorRatios, peerRatios         []float64 // the node's CPU use divided by the other server's
+	latency                         []float64 // 95th percentile of frame latency, in ms
+	memory                          []float64 // added by each viewer, in KB
+	stalls                          int64
+
+	// These show whether a run is valid.
+	delivered float64 // the lowest fraction of the stream that viewers received in any measurement
+	load      float64 // the load generator's highest share of a core
+}
+
+// measureRound measures the node, the peer and the floor once each, and adds the values to results.
+func (r *pushRun) measureRound(ctx context.Context, c pushCase, peer pushPeer, results *pushResults) error {
+	shoal, idle, err := r.measureNode(ctx, c)
+	if err != nil {
+		return err
+	}
+	results.cpu = append(results.cpu, 100*shoal.server.Cores())
+	results.idleCPU = append(results.idleCPU, 100*idle.Cores())
+	results.latency = append(results.latency, shoal.frameLatency.P95)
+	results.memory = append(results.memory, 1000*mb(shoal.server.AnonPeak-idle.AnonMean)/float64(r.viewers))
+	results.stalls += shoal.counts.Stalls.Load()
+	results.delivered = min(results.delivered, r.delivered(shoal))
+	results.load = max(results.load, shoal.generator.Cores())
+	if peer.measure != nil {
+		peerResult, err := peer.measure(ctx)
+		if err != nil {
+			return fmt.Errorf("measure %s: %w", peer.name, err)
+		}
+		results.peerCPU = append(results.peerCPU, 100*peerResult.server.Cores())
+		results.peerRatios = append(results.peerRatios, shoal.server.Cores()/peerResult.server.Cores())
+		results.delivered = min(results.delivered, r.delivered(peerResult))
+		results.load = max(results.load, peerResult.generator.Cores())
+	}
+	if c.floor == "" { // WebTransport has no floor server to compare with
+		return nil
+	}
+	floor, err := r.measureFloor(ctx, c)
+	if err != nil {
+		return fmt.Errorf("measure the floor: %w", err)
+	}
+	results.delivered = min(results.delivered, r.delivered(floor))
+	results.floorCPU = append(results.floorCPU, 100*floor.server.Cores())
+	if floor.server.CPU > 0 { // a very small audience may stay below the clock's resolution
+		viewerCores := shoal.server.Cores() - idle.Cores() // the floor has no ingest
+		results.floorRatios = append(results.floorRatios, viewerCores/floor.server.Cores())
+	}
+	return nil
+}
+
+// reportCase adds the medians of a case's rounds to the report.
+func (r *pushRun) reportCase(c pushCase, peer pushPeer, results *pushResults) error {
 	conditions := fmt.Sprintf("%d viewers of %.2f Mbit/s, at least %.0f %% delivered, load generator up to %.0f %%",
-		r.viewers, bitRateMbit(r.clip), 100*delivered, 100*load)
-	if delivered < minDelivered || load > maxLoad {
+		r.viewers, bitRateMbit(r.clip), 100*results.delivered, 100*results.load)
+	if results.delivered < minDelivered || results.load > maxLoad {
 		conditions = "VOID, lower -viewers: " + conditions
 	}
 	var figures []figure
@@ -170,15 +193,15 @@ func (r *pushRun) measureCase(ctx context.Context, c pushCase) (err error) {
 	if r.viewers >= memoryViewers && c.floor != "" {
 		memoryTarget = 40 // KB per viewer
 	}
-	add("CPU of the node", cpu, "% of a core", 0, "; "+conditions)
-	add("CPU of the node before viewers join", idleCPU, "% of a core", 0, "; included above")
-	add("CPU of the floor", floorCPU, "% of a core", 0, "")
-	add("CPU ratio of node to floor", ratios, "times", floorTarget, "; without the node's CPU before viewers join")
-	add("CPU of "+peer.name, peerCPU, "% of a core", 0, "")
-	add("CPU ratio of node to "+peer.name, peerRatios, "times", peer.target, "")
-	add("frame sent to received, p95", arrival, "ms", 300, "")
-	add("RssAnon per viewer", memory, "KB", memoryTarget, "")
-	stallFigure := figure{"push", "stalls" + label, float64(stalls), "stalls", zeroTarget, "pauses over 0.4 s, in all rounds"}
+	add("CPU of the node", results.cpu, "% of a core", 0, "; "+conditions)
+	add("CPU of the node before viewers join", results.idleCPU, "% of a core", 0, "; included above")
+	add("CPU of the floor", results.floorCPU, "% of a core", 0, "")
+	add("CPU ratio of node to floor", results.floorRatios, "times", floorTarget, "; without the node's CPU before viewers join")
+	add("CPU of "+peer.name, results.peerCPU, "% of a core", 0, "")
+	add("CPU ratio of node to "+peer.name, results.peerRatios, "times", peer.target, "")
+	add("frame sent to received, p95", results.latency, "ms", 300, "")
+	add("RssAnon per viewer", results.memory, "KB", memoryTarget, "")
+	stallFigure := figure{"push", "stalls" + label, float64(results.stalls), "stalls", zeroTarget, "pauses over 0.4 s, in all rounds"}
 	return r.report.add(append(figures, stallFigure)...)
 }
 
