@@ -108,6 +108,12 @@ async function thirdParty(inputs) {
   return "Shoal's web UI includes the following third-party software.\n\n" + parts.join(`\n${"-".repeat(78)}\n\n`);
 }
 
+/** Returns a text file for the bundle. Its name has a checksum, so that browsers may cache it. */
+function textAsset(name, id, text) {
+  const checksum = createHash("sha256").update(text).digest("hex").slice(0, 8).toUpperCase();
+  return { path: `assets/${name}-${checksum}.txt`, content: Buffer.from(text), id, gzip: true };
+}
+
 /** A page's HTML with its partial files in it. */
 async function markup(name) {
   const read = (file) => readFile(join(here, "ui/html", `${file}.html`), "utf8");
@@ -208,11 +214,13 @@ async function make() {
   for (const [path, content] of await buildPlugins(here, browsers)) files.push({ path, content });
   files.push(...manual.assets);
   await checkWords(metafile.inputs);
-  const notices = await thirdParty(metafile.inputs);
-  const noticesName = `assets/third-party-${createHash("sha256").update(notices).digest("hex").slice(0, 8).toUpperCase()}.txt`;
-  files.push({ path: noticesName, content: Buffer.from(notices), id: "licences/all", gzip: true });
+  const legalTexts = {
+    "third-party.txt": textAsset("third-party", "licences/all", await thirdParty(metafile.inputs)),
+    "licence.txt": textAsset("licence", "licences/shoal", await readFile(join(here, "../../LICENSE"), "utf8")),
+  };
+  files.push(...Object.values(legalTexts));
 
-  const assetOf = (entry) => "/" + (entry === "third-party.txt" ? noticesName : outputOf(entry).path);
+  const assetOf = (entry) => `/${(legalTexts[entry] ?? outputOf(entry)).path}`;
   const scriptsOf = (entry) => {
     const main = outputOf(entry);
     // What the script imports at once is asked for beside it, not after it.

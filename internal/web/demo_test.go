@@ -374,8 +374,11 @@ func stopDemoServers(t *testing.T, d *runningDemo) {
 		t.Errorf("after stopping the player's server, the page reports %q", outcome)
 	}
 
-	p.Click("#node-" + stopped + " button")
-	p.Wait(waitTimeout, `!document.querySelector('.stopped')`)
+	// A refusal disappears when the server returns without a click on this page.
+	p.Click("#node-" + servingServer(p) + " button")
+	p.Wait(waitTimeout, visible("#problem"))
+	d.expectStatus("nodes/"+stopped+"/start", d.secret, http.StatusNoContent)
+	p.Wait(waitTimeout, `!document.querySelector('.stopped') && document.querySelector('#problem').hidden`)
 	checkReportedPause(t, p, stopped)
 }
 

@@ -185,7 +185,7 @@ func TestAssets(t *testing.T) {
 			case strings.HasPrefix(m[1], "/feeds/"): // served by federation/feeds
 			case strings.HasPrefix(m[1], s.base+"/"): // metadata, which federation/cards checks
 			case m[1] == "/search-index/opensearch.xml": // served by federation/search
-			case strings.HasPrefix(m[1], "#"), strings.HasPrefix(m[1], "data:image/"), m[1] == "https://www.gnu.org/licenses/agpl-3.0.html":
+			case strings.HasPrefix(m[1], "#"), strings.HasPrefix(m[1], "data:image/"):
 			case strings.HasPrefix(m[1], "/help?topic=") && get(t, s.base+m[1]).StatusCode == http.StatusFound:
 			case strings.HasPrefix(m[1], "/") && get(t, s.base+m[1]).StatusCode == 200:
 			default:

@@ -58,6 +58,10 @@ function announce(servers: DemoServer[]): void {
   if (status.textContent !== summary) status.textContent = summary;
 }
 
+function countRunning(nodes: DemoNode[]): number {
+  return nodes.filter(({ running }) => running).length;
+}
+
 export function showCluster(player: Player): void {
   const outcome = new Outcome(find("#outcome"), player);
   const drawing = new SystemDrawing<DemoServer>(find("#system"), "tour.source", (server) => controls(server, outcome));
@@ -67,6 +71,8 @@ export function showCluster(player: Player): void {
     const nodes = await getNodes().catch(ignoreFailure);
     failures = nodes ? 0 : failures + 1;
     if (nodes) {
+      // A server returns by itself, and a refusal to stop another one is then out of date.
+      if (servers.length > 0 && countRunning(nodes) > countRunning(servers)) find("#problem").hidden = true;
       const alone = nodes.length === 1;
       const shortId = player.live?.node;
       servers = nodes.map((node, i) => ({
