@@ -56,7 +56,8 @@ func installAdvice(program string) string {
 	if program != "" {
 		version = "Shoal " + program
 	}
-	return "Install " + version + " or later on this node and restart it. No data was lost. Downgrades are not supported"
+	return "Install " + version + " or later on this node and restart it. No data was lost. " +
+		"To go back to an earlier version, restore a backup from before the upgrade"
 }
 
 // stoppedError returns the error for a read from a stopped machine.
