@@ -29,8 +29,8 @@ type addition struct {
 	found  effect.Finding // whether the command withdraws content or access
 	room   int64          // free bytes in the journal
 
-	value      any  // the command's result
-	restricted bool // a user has narrowed an audience
+	value         any  // the command's result
+	changesAccess bool // the command has changed who may watch a video, or its trim
 }
 
 // add queues a command if it succeeds on this node, and returns its result once it is on the disk.
@@ -45,20 +45,22 @@ func (q *Queue) add(ctx context.Context, c state.Command, r rule, user int64, ad
 	if err != nil {
 		return nil, err
 	}
-	// The request's preconditions are checked after newAddition has read the entry's guard. If they
-	// pass now, they also held when the guard was read.
+	// Check the request's preconditions, such as the user's permission. This must follow
+	// newAddition, which records the user's credential and the stream's audience in the entry
+	// (entry.Guard). This check then sees any change from before that record, and the cluster sees
+	// any later one when it compares the record with its own state.
 	err = precondition.Locally(ctx, q, c, func() error { return q.extend(ctx, a, admitted) })
-	// A full queue need not store the repeat of a withdrawal. It writes the queue to the disk
-	// again, because the first attempt may have failed to do so.
+	// A full queue need not store the repeat of a withdrawal. Write the queue to the disk again,
+	// because the first attempt may have failed to do so.
 	if errors.Is(err, ErrFull) && a.found == effect.AlreadyWithdrawn {
 		return a.value, q.save(withdrawal)
 	}
 	if err != nil {
 		return nil, err
 	}
-	// Cut the connections that carry media out of the venue. They can reopen once the queue is
-	// committed.
-	if a.restricted {
+	// Cut the connections that carry media out of the venue, because the nodes outside still apply
+	// the old access rules. The connections can reopen once the queue is committed.
+	if a.changesAccess {
 		q.gate.resetAll()
 	}
 	if err := q.save(r.priority(a.found)); err != nil {
@@ -67,39 +69,43 @@ func (q *Queue) add(ctx context.Context, c state.Command, r rule, user int64, ad
 	return a.value, nil
 }
 
-// A rebaser is a command that is queued as a different command, which also records the values that
-// the user saw before the edit. The cluster later uses those values to detect a conflict.
+// A rebaser is an edit that has a detailed version for the queue. That version tells the cluster
+// what the user has changed, so that a conflict with the cluster's own changes can be resolved.
 type rebaser interface {
-	// Queued returns that form for the given state, or nil if the command can wait as it is. The form's
-	// Older methods must lead back to the command.
+	// Queued returns the detailed version for the given state, or nil if the edit can be queued as
+	// it is. That version comes from a later release than the edit. Calling Older on it, once or
+	// repeatedly, must lead back to the edit.
 	Queued(state.Querier) (state.Command, error)
 }
 
-// queuedForm returns the command to queue for c, and its rule. They are c and r, unless c is a
-// user's edit and a rebaser. The caller must hold q.mu.
+// queuedForm returns the command to queue for c, and its rule. That is c itself, unless c is a
+// user's edit with a detailed version (see rebaser) that every node knows. The caller must hold
+// q.mu.
 func (q *Queue) queuedForm(ctx context.Context, c state.Command, r rule, user int64) (state.Command, rule, error) {
 	edit, ok := c.(rebaser)
 	if !ok || user == 0 { // user 0 marks an automatic change
 		return c, r, nil
 	}
-	var form state.Command
+	var detailed state.Command
 	err := q.readCurrent(ctx, func(db state.Querier) (err error) {
-		form, err = edit.Queued(db)
+		detailed, err = edit.Queued(db)
 		return err
 	})
 	if err != nil {
 		return c, r, err
 	}
-	if form == nil {
+	if detailed == nil {
 		return c, r, nil
 	}
-	form = q.attachableForm(form)
-	// Some nodes do not know the other form yet, so queue the plain command in its place.
-	if !q.isActive(form) {
-		return c, r.standFor(form.(Newer)), nil
+	// During an upgrade, step back to a version that the other nodes can at least decode in an entry.
+	detailed = q.attachableForm(detailed)
+	// If some node cannot apply that version yet, queue the plain edit. The rule then carries the
+	// detailed version in r.newer, for newAddition.
+	if !q.isActive(detailed) {
+		return c, r.withNewer(detailed.(Newer)), nil
 	}
-	r, _ = ruleOf(form)
-	return form, r, nil
+	r, _ = ruleOf(detailed)
+	return detailed, r, nil
 }
 
 // newAddition returns a command's entry for the current state. The caller must hold q.mu.
@@ -115,8 +121,9 @@ func (q *Queue) newAddition(ctx context.Context, c state.Command, r rule, user i
 	if err := q.readCurrent(ctx, func(db state.Querier) error { return a.readBefore(db, user) }); err != nil {
 		return nil, err
 	}
-	// Attach the newer command, so that its withdrawal can be repeated if the cluster refuses this
-	// entry (see repeatLostWithdrawals).
+	// r.newer is set if c is queued in place of a newer command that some node cannot apply yet.
+	// Store that command in the entry too, so that this node can repeat its withdrawal if the
+	// cluster refuses the entry (see repeatLostWithdrawals).
 	if r.newer != nil && a.found == effect.Withdrawn {
 		if err := a.attach(q.Registry, r.newer); err != nil {
 			return nil, err
@@ -125,7 +132,8 @@ func (q *Queue) newAddition(ctx context.Context, c state.Command, r rule, user i
 	return a, nil
 }
 
-// save writes the new entries. They apply even if that fails, but perhaps only until a restart.
+// save writes the new entries to the disk. The priority p decides how much of the reserved disk
+// space they may use. They apply even if the write fails, but perhaps only until a restart.
 func (q *Queue) save(p priority) error {
 	err := q.store.save(p)
 	if err != nil {
@@ -178,11 +186,12 @@ func (a *addition) readAfter(ctx context.Context, db state.Querier) (err error) 
 	if err != nil {
 		return err
 	}
-	a.restricted, err = a.recordLimits(db, a.rule, a.before)
+	a.changesAccess, err = a.recordLimits(db, a.rule, a.before)
 	if err != nil {
 		return err
 	}
-	if a.restricted && a.narrows(a.rule, a.before) {
+	// A change that only admits more viewers is no withdrawal.
+	if a.changesAccess && a.excludesAnyViewer(a.rule, a.before) {
 		a.found = effect.Withdrawn
 	}
 	return a.prepare()
@@ -206,6 +215,7 @@ func (q *Queue) extend(ctx context.Context, a *addition, admitted admission) err
 		if err := a.readAfter(ctx, db); err != nil {
 			return err
 		}
+		// The caller may have admitted the command only on condition that it withdraws something.
 		if admitted == ifWithdrawal && a.found == effect.NothingWithdrawn {
 			return errNeedsQuorum
 		}

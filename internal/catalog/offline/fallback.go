@@ -50,8 +50,10 @@ func (q *Queue) activeForm(c state.Command) state.Command {
 	}
 }
 
-// attachableForm returns c, or an older command if c is newer than Shoal 0.6.0 and some node lacks it.
-// That release decodes the attached commands, so it could not commit a queue with an unknown one.
+// attachableForm returns the newest form of c that may be attached to an entry (see attach). Unlike
+// the result of activeForm, it may be unknown to a node with Shoal 0.5.0, which ignores attached
+// commands. Shoal 0.6.0 decodes them, and could not commit a queue with an unknown one. A later
+// command is therefore replaced by an older form until every node knows it.
 func (q *Queue) attachableForm(c state.Command) state.Command {
 	for !q.isActive(c) && q.Registry.Since(c.Kind()) > state.CommandSet060 {
 		s, hasOlder := c.(successor)
@@ -67,9 +69,9 @@ func (q *Queue) attachableForm(c state.Command) state.Command {
 // 0.5.0 ignores it there, but keeps it in its files and in its copy of another board's queue.
 const newerField = "newer"
 
-// standFor adapts r, the rule of an older command that is queued in place of c. The result
+// withNewer adapts r, the rule of an older command that is queued in place of c. The result
 // remembers c, and uses the declaration of c to decide whether the change is a withdrawal.
-func (r rule) standFor(c Newer) rule {
+func (r rule) withNewer(c Newer) rule {
 	newer, _ := ruleOf(c)
 	r.newer, r.Find, r.withdraws = c, newer.Find, newer.withdraws
 	return r

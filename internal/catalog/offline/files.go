@@ -165,8 +165,9 @@ func (f *files) save(current func() *changes, p priority) error {
 	err := f.append(&next, ordinary)
 	if errors.Is(err, errDiskFull) && p != ordinary {
 		next.Copies = f.saved.Copies // the other boards have their own reserves
-		// Logins are urgent only if this change may be a logout, whose priority is ending.
-		if p != ending {
+		// Of the changes to logins, only a logout is urgent.
+		mayBeLogout := p == ending
+		if !mayBeLogout {
 			next.Logins = f.saved.Logins
 		}
 		err = f.append(&next, p)

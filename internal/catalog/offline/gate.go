@@ -92,13 +92,13 @@ func (q *Queue) GatedOpen(open rpc.Open) rpc.Open {
 // get any media. Outside a venue, an event continues on all nodes that can reach each other, so only
 // withdrawals count.
 func (q *Queue) withholdsMedia() bool {
-	if q.Enabled() {
+	if q.Enabled() { // this node is in a venue
 		return q.ChangesVideos()
 	}
 	return slices.ContainsFunc(q.entries(), func(e entry) bool {
 		r, _ := ruleOf(e.command)
-		setsLimits := e.Basis != nil && len(e.Basis.Limits) > 0
-		return e.Video != "" && (setsLimits || r.withdraws == effect.Always || r.subject == effect.Trim)
+		limitsAudience := e.Basis != nil && len(e.Basis.Limits) > 0
+		return e.Video != "" && (limitsAudience || r.withdraws == effect.Always || r.subject == effect.Trim)
 	})
 }
 
@@ -112,7 +112,8 @@ func (q *Queue) ChangesVideos() bool {
 func (q *Queue) commitVideos(ctx context.Context) error {
 	// More changes can be queued during a commit, so repeat until none are left.
 	for q.withholdsMedia() {
-		if err := q.commit(ctx, false); err != nil {
+		const evenIfEmpty = false
+		if err := q.commit(ctx, evenIfEmpty); err != nil {
 			return err
 		}
 	}

@@ -73,7 +73,7 @@ func sessionAudiences(q state.Querier, stream string) (all []catalog.Audience, e
 // audience, the stream's audience if it begins a session, and the new trim. It reports whether a
 // user has changed an audience or a trim, and returns errNeedsQuorum for a change that must not be
 // queued.
-func (e *entry) recordLimits(q state.Querier, r rule, before snapshot) (withdrawn bool, err error) {
+func (e *entry) recordLimits(q state.Querier, r rule, before snapshot) (changed bool, err error) {
 	if e.Basis == nil {
 		return false, checkAudienceUnchanged(q, e.queued)
 	}
@@ -89,7 +89,7 @@ func (e *entry) recordLimits(q state.Querier, r rule, before snapshot) (withdraw
 		return false, errNeedsQuorum
 	}
 	ended, begun := e.sessions()
-	withdrawn, err = e.limitExistingAudiences(q, r, before.audiences, ended)
+	changed, err = e.limitExistingAudiences(q, r, before.audiences, ended)
 	if err != nil {
 		return false, err
 	}
@@ -104,13 +104,13 @@ func (e *entry) recordLimits(q state.Querier, r rule, before snapshot) (withdraw
 		e.Basis.Trimmed, err = readTrim(q, e.Basis.Session)
 		return true, err
 	}
-	return withdrawn, nil
+	return changed, nil
 }
 
 // limitExistingAudiences records a limit for each audience that the command has changed, and sets
 // e.Basis.Widens. The argument ended is the session that the command ends, or "". It reports whether
 // it has recorded a limit for a command that is not about a session.
-func (e *entry) limitExistingAudiences(q state.Querier, r rule, before []catalog.Audience, ended string) (withdrawn bool, err error) {
+func (e *entry) limitExistingAudiences(q state.Querier, r rule, before []catalog.Audience, ended string) (changed bool, err error) {
 	for _, old := range before {
 		a, err := readLimit(q, old)
 		if err != nil {
@@ -125,10 +125,10 @@ func (e *entry) limitExistingAudiences(q state.Querier, r rule, before []catalog
 		e.Basis.Limits = append(e.Basis.Limits, a)
 		if r.subject != effect.Session {
 			e.Basis.Widens = e.Basis.Widens || a.WiderThan(old)
-			withdrawn = true
+			changed = true
 		}
 	}
-	return withdrawn, nil
+	return changed, nil
 }
 
 // limitBegunSession records the audiences of a session that the command begins, and of its stream.
@@ -170,8 +170,9 @@ func readLimit(q state.Querier, old catalog.Audience) (catalog.Audience, error) 
 	return a, err
 }
 
-// narrows reports whether the command, whose limits are recorded, has taken media from any viewer.
-func (e *entry) narrows(r rule, before snapshot) bool {
+// excludesAnyViewer reports whether the command has taken media from any viewer. recordLimits must
+// have been called.
+func (e *entry) excludesAnyViewer(r rule, before snapshot) bool {
 	if r.subject == effect.Trim {
 		return true
 	}
@@ -191,8 +192,9 @@ func (e *entry) narrows(r rule, before snapshot) bool {
 
 // checkAudienceUnchanged returns errNeedsQuorum if a command has changed the audience of a stream
 // that the cluster knows. It replaces the limits while some nodes run a release that cannot enforce
-// them. A command without a guard cannot widen an audience, and a stream with a provisional ID
-// exists only on this node, so both pass.
+// them. c.Guard holds a digest of the audience before the command, and is nil if the command cannot
+// widen an audience. Such a command passes, as does a stream with a provisional ID, which exists
+// only on this node.
 func checkAudienceUnchanged(q state.Querier, c queued) error {
 	if c.Guard == nil {
 		return nil

@@ -130,7 +130,8 @@ func (m *merge) applyChange(e entry) (value any, err error) {
 	return nil, cmp.Or(restrictErr, err)
 }
 
-// restrict applies what a refused entry withdraws, apart from its limits.
+// restrict applies what a refused entry withdraws, apart from its limits. If the command changes
+// several videos, it also marks them all as contested.
 func (m *merge) restrict(e entry) error {
 	if c, ok := e.command.(effect.Multiple); ok {
 		for _, video := range c.Videos() {
@@ -145,7 +146,7 @@ func (m *merge) restrict(e entry) error {
 	if e.Guard != nil && e.Guard.Setting == CalendarSetting {
 		return m.restrictCalendar(e)
 	}
-	if e.Basis.Trim == "" {
+	if e.Basis.Trim == "" { // the command is not a trim
 		return nil
 	}
 	// The trim was refused, so the replay still has the part that the user cut away. Make it
@@ -161,8 +162,9 @@ func (m *merge) restrict(e entry) error {
 	return err
 }
 
-// runInTime is like run. A command that has met its deadline on the node meets it again, because it
-// is applied at the time when the stream's last broadcast ended.
+// runInTime is like run, but keeps a command from missing its deadline by having waited in the
+// queue. If the command met the deadline on the node (Basis.InTime), it is applied with the
+// transaction's time set to the end of the stream's last broadcast.
 func (m *merge) runInTime(e entry) (any, error) {
 	if e.Basis.InTime {
 		end, err := state.Value[int64](context.Background(), m.tx, "end of the last broadcast",
@@ -220,7 +222,7 @@ func (m *merge) checkBasis(e *entry) error {
 // refusal.
 func (m *merge) applySessionStep(e entry, step catalog.SessionStep) (value any, err error) {
 	ended, begun := step.Sessions()
-	err = m.checkOwner(e, ended)
+	err = m.checkNotTakenOver(e, ended)
 	if err == nil {
 		value, err = catalog.ApplyLate(m.tx, step, e.Basis.Shift)
 	}
@@ -250,8 +252,9 @@ func (m *merge) noteBegun(e entry, session string) error {
 	return err
 }
 
-// checkOwner returns errTakenOver if another node has claimed a session's stream and kept it open.
-func (m *merge) checkOwner(e entry, session string) error {
+// checkNotTakenOver returns errTakenOver if another node has claimed a session's stream and kept the
+// session open.
+func (m *merge) checkNotTakenOver(e entry, session string) error {
 	// Nothing can have been taken over if the entry ends no session, or one that this merge has
 	// begun.
 	if session == "" || m.begun[session] != nil {

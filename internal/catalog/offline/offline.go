@@ -145,21 +145,22 @@ func (s *Store) publish(change func(*changes)) {
 	s.updates.Wake()
 }
 
-// tryCommit calls commit, which must be idempotent. It reports whether the change must be kept on this
-// node instead, because it has no quorum or its disk does not accept writes.
+// tryCommit calls commit, which must be idempotent. It reports whether the change must be kept on
+// this node instead, because it has no quorum or its disk does not accept writes. The first attempt
+// is limited to diskTimeout, so that a stalled disk is noticed soon.
 func tryCommit(ctx context.Context, commit func(context.Context) error) (keepLocally bool, err error) {
 	attempt, cancel := context.WithTimeout(ctx, diskTimeout)
 	defer cancel()
 	err = commit(attempt)
 	// timedOut is true if diskTimeout has expired, but the caller's own context has not.
 	timedOut := err != nil && attempt.Err() != nil && ctx.Err() == nil
-	if timedOut && !isCutOff(err) {
+	if timedOut && !cannotCommit(err) {
 		err = commit(ctx) // an election or a slow line gets the usual time
 	}
-	return isCutOff(err), err
+	return cannotCommit(err), err
 }
 
-func isCutOff(err error) bool {
+func cannotCommit(err error) bool {
 	return errors.Is(err, state.ErrNoQuorum) || errors.Is(err, state.ErrDiskFailed)
 }
 

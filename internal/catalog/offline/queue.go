@@ -148,7 +148,9 @@ func (q *Queue) HasSession(session string) bool {
 func (q *Queue) Propose(ctx context.Context, c state.Command) (any, error) {
 	// If the command can withdraw content or access, set the flag in ctx that tells the caller so.
 	watch.Note(ctx, c)
-	// If some nodes do not know the command yet, use the older one that it has replaced.
+	// During an upgrade, two forms of the command matter. newer is the newest form that may be
+	// stored inside a queue entry, where it is kept for its withdrawals. If some node cannot apply
+	// newer yet, c becomes an older form that every node can apply.
 	c = q.attachableForm(c)
 	newer, hasOlder := c.(Newer)
 	usesOlder := hasOlder && !q.isActive(c)
@@ -164,24 +166,25 @@ func (q *Queue) Propose(ctx context.Context, c state.Command) (any, error) {
 		return q.proposeInOrder(ctx, c)
 	}
 	if usesOlder {
-		r = r.standFor(newer)
+		r = r.withNewer(newer)
 	}
+	// admitted says on what condition the command may be queued. If it is refused, it needs quorum.
 	admitted := q.admit(ctx, r, user)
 	if admitted == refused {
 		return q.proposeInOrder(ctx, c)
 	}
 	// Try the cluster first, and queue the command only if the cluster does not answer.
-	value, unanswered, failure := q.tryCluster(ctx, c, admitted)
+	value, unanswered, clusterErr := q.tryCluster(ctx, c, admitted)
 	if !unanswered {
-		return value, failure
+		return value, clusterErr
 	}
 	value, err := q.add(context.WithoutCancel(ctx), c, r, user, admitted)
 	// If the queue cannot take the command either, report why the cluster did not. A full queue is
 	// the better explanation, unless the cluster may have applied the command.
 	switch {
-	case errors.Is(err, ErrFull) && !errors.Is(failure, state.ErrUnknownOutcome): // keep ErrFull
+	case errors.Is(err, ErrFull) && !errors.Is(clusterErr, state.ErrUnknownOutcome): // keep ErrFull
 	case errors.Is(err, errNeedsQuorum):
-		err = failure
+		err = clusterErr
 	}
 	if err == nil && user != 0 {
 		// Give the other boards the change now, because the user may switch this board off next.
@@ -197,7 +200,8 @@ func (q *Queue) isActive(c state.Command) bool {
 
 // proposeInOrder commits the queue first, because the command may depend on it.
 func (q *Queue) proposeInOrder(ctx context.Context, c state.Command) (any, error) {
-	if err := q.commit(ctx, false); errors.Is(err, state.ErrNoQuorum) {
+	const evenIfEmpty = false
+	if err := q.commit(ctx, evenIfEmpty); errors.Is(err, state.ErrNoQuorum) {
 		return nil, errNeedsQuorum // whatever happened to the queue, c was not sent
 	} else if err != nil {
 		return nil, err

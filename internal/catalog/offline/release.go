@@ -10,11 +10,12 @@ import (
 	"shoal/internal/catalog/auth"
 )
 
-// release is an uncommitted change to a stream's Event.Released. It means that the owner pressed Go
-// live, or that the stream returned to rehearsal.
+// release is an uncommitted press of Go live, or an uncommitted return of a stream to rehearsal. A
+// stream with rehearsals turned on (Event.Rehearsal) keeps its media private until Go live sets
+// Event.Released.
 type release struct {
 	Video    string `json:"video"`
-	Released *bool  `json:"released"` // nil if only Ended has changed
+	Released *bool  `json:"released"` // true for Go live, false for rehearsal; nil if only Ended has changed
 	// By identifies the user who pressed Go live. Access is the stream's access version
 	// (Video.Access) at that time.
 	By     credential `json:"by"`
@@ -25,6 +26,8 @@ type release struct {
 	Ended []string `json:"ended"`
 }
 
+// equal ignores By and Access. It compares Released by pointer, so a later press of the same button
+// counts as a different release.
 func (r release) equal(o release) bool {
 	return r.Video == o.Video && r.Released == o.Released && slices.Equal(r.Ended, o.Ended)
 }
