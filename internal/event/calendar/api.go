@@ -17,8 +17,8 @@ import (
 )
 
 const (
-	maxSkipped   = 50
-	maxRemaining = 24 * time.Hour
+	maxSkipped   = 50             // skipped periods in one calendar
+	maxRemaining = 24 * time.Hour // how far from now a user may put the end of a broadcast
 )
 
 var errNoCalendar = api.Errorf(http.StatusNotFound, "The stream has no schedule.")
@@ -68,7 +68,8 @@ func (s *Service) Operations() []api.Operation {
 	}
 }
 
-// loadFor is like load, and checks the caller's permission.
+// loadFor checks the caller's permission, and returns the calendar of the request's stream as it is
+// now. The result is nil if the stream has no calendar, or on an error.
 func (s *Service) loadFor(c *api.Call) (*view, error) {
 	if err := c.CheckConfigure(); err != nil {
 		return nil, err

@@ -20,8 +20,8 @@ import (
 // is a scheduled one that a user has cancelled or ended early.
 //
 // The clock is confirmed once a time server, a hardware clock or an administrator has shown that it
-// is correct. Until then, scheduled periods do not start. A rule that waits for review does not start
-// broadcasts either, until it has been approved.
+// is correct. Until then, scheduled periods do not start. A rule that was restored from a backup
+// waits for review: it starts no broadcast until an administrator has approved it.
 
 const (
 	// maxUpcoming and horizon limit the starts that are announced.
@@ -61,6 +61,12 @@ var Declaration = streamconfig.Declare[calendar](settingName)
 // calendar.
 func (c *calendar) isRemoved() bool { return len(c.Times) == 0 }
 
+// The values for the skipped argument of periods.
+const (
+	onlySkipped = true
+	notSkipped  = false
+)
+
 // periods returns up to limit periods of c.Times that end after from and start no later than to,
 // earliest first. It returns only skipped periods if skipped is true, and otherwise only the others.
 func (c *calendar) periods(from, to time.Time, limit int, skipped bool) (all []recurrence.Period) {
@@ -85,7 +91,7 @@ func (c *calendar) periods(from, to time.Time, limit int, skipped bool) (all []r
 
 // upcoming returns the current and the next periods that are not skipped.
 func (c *calendar) upcoming(now time.Time) []recurrence.Period {
-	return c.periods(now, now.Add(horizon), maxUpcoming, false)
+	return c.periods(now, now.Add(horizon), maxUpcoming, notSkipped)
 }
 
 // skippedPeriods returns the current and the next periods that are skipped.
@@ -96,7 +102,7 @@ func (c *calendar) skippedPeriods(now time.Time) []recurrence.Period {
 			last = p.End
 		}
 	}
-	return c.periods(now, last, math.MaxInt, true)
+	return c.periods(now, last, math.MaxInt, onlySkipped)
 }
 
 // isSkipped reports whether End stream was pressed during p, or p overlaps a skipped period. An overlap
@@ -140,7 +146,7 @@ func (c *calendar) unskip(p recurrence.Period, now time.Time) {
 type view struct {
 	calendar
 	stored    string // the JSON in the replicated state
-	unsaved   change // the change that was applied to stored, if any
+	unsaved   change // an edit that this node could not store yet; calendar includes it
 	now       time.Time
 	confirmed bool                // now can be trusted
 	coming    []recurrence.Period // the current and the next periods that are not skipped
@@ -156,7 +162,8 @@ func (v *view) current() (recurrence.Period, bool) {
 	// A manual period from before the node started counts only if the clock is confirmed and no rule
 	// waits for review. A board boots with the time at which it was switched off, which may be within
 	// an old period. A restored backup may have been made within one too.
-	trustsManual := v.confirmed && len(v.waiting) == 0 || !v.manualIsOld
+	trustsOldManual := v.confirmed && len(v.waiting) == 0
+	trustsManual := !v.manualIsOld || trustsOldManual
 	manual := v.manualPeriod()
 	if trustsManual && manual.Contains(v.now) {
 		return manual, true
@@ -173,7 +180,7 @@ func (v *view) awaitsReview(p recurrence.Period) bool {
 		return false
 	}
 	unreviewed := calendar{StreamCalendar: StreamCalendar{TimeZone: v.TimeZone, Times: v.waiting}}
-	return slices.ContainsFunc(unreviewed.periods(p.Start, p.End, 1, false), overlaps(p))
+	return slices.ContainsFunc(unreviewed.periods(p.Start, p.End, 1, notSkipped), overlaps(p))
 }
 
 // manualPeriod returns v.Manual, lengthened to the end of the first scheduled period that it overlaps.
@@ -183,7 +190,7 @@ func (v *view) manualPeriod() recurrence.Period {
 	if !v.confirmed || !slices.ContainsFunc(v.coming, overlaps(manual)) {
 		return manual
 	}
-	first := v.periods(manual.Start, manual.End, 1, false)
+	first := v.periods(manual.Start, manual.End, 1, notSkipped)
 	if len(first) > 0 && first[0].End.After(manual.End) {
 		manual.End = first[0].End
 	}
@@ -225,7 +232,7 @@ func (v *view) goLive() {
 	if !v.confirmed {
 		return // the scheduled periods cannot be compared with a time that may be wrong
 	}
-	skipped := v.periods(v.now, v.now, 1, true)
+	skipped := v.periods(v.now, v.now, 1, onlySkipped)
 	if len(skipped) > 0 && skipped[0].End.Before(v.Manual.End) {
 		v.Manual.End = skipped[0].End
 	} else if v.isDueWithin(manualLength) {

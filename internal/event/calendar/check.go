@@ -95,9 +95,10 @@ func (c *checker) loadActive(ctx context.Context, id media.LiveID) (*view, error
 	return c.load(ctx, id)
 }
 
-// resultsOf checks one stream: its clock, whether its next start will be admitted, and shortly before
-// that start, whether its source is connected.
-// The active map holds the calendars of all streams that can still start.
+// resultsOf checks one stream: its clock, whether its next start will be admitted, and shortly
+// before that start, whether its source is connected. The active map holds the calendars of all
+// streams that can still start. A result of Kept means that all is well, and NotDue that there is
+// nothing to check yet.
 func (c *checker) resultsOf(ctx context.Context, id media.LiveID, active map[media.LiveID]*view) []health.Result {
 	v, subject := active[id], string(id)
 	switch {
@@ -110,17 +111,18 @@ func (c *checker) resultsOf(ctx context.Context, id media.LiveID, active map[med
 	case !v.isDueWithin(noticeTime):
 		return []health.Result{health.NotDue(subject)}
 	}
-	start, err := c.nextStart(ctx, id, active)
+	startResult, err := c.nextStart(ctx, id, active)
 	if err != nil {
-		start = unreadable(id, err)
+		startResult = unreadable(id, err)
 	}
+	// A source that connects before the start feeds the stream's rehearsal.
 	if !v.isDueWithin(sourceLeadTime) || c.isRehearsing(id) {
-		return []health.Result{start}
+		return []health.Result{startResult}
 	}
 	// The start is near, and no source is connected.
 	results := []health.Result{sourceMissing.Broken(subject, "")}
-	if start.State == health.Bad { // it may be why the source is refused
-		results = append(results, start)
+	if startResult.State == health.Bad { // it may be why the source is refused
+		results = append(results, startResult)
 	}
 	return results
 }

@@ -169,6 +169,7 @@ func (c *checker) countOnAir(
 		}
 	}
 	for _, id := range others {
+		// Only the owner is needed, so the zero time skips the prediction of the quota.
 		other, err := c.facts.stream(ctx, c.opts.Catalog.Catalog, id, time.Time{})
 		if err != nil {
 			return 0, 0, err

@@ -13,7 +13,7 @@ func (s *Service) PlannedEnd(ctx context.Context, id media.LiveID, start time.Ti
 	if v == nil {
 		return time.Time{}, err
 	}
-	periods := v.periods(start, start, 1, false)
+	periods := v.periods(start, start, 1, notSkipped)
 	if len(periods) == 0 {
 		return time.Time{}, nil
 	}

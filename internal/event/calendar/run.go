@@ -114,7 +114,7 @@ func (s *Service) applyCalendar(ctx context.Context, id media.LiveID, v *view, c
 	if correction != 0 {
 		s.followStep(ctx, id, v, correction)
 	}
-	if v.mustSave {
+	if v.mustSave { // loading the view has applied an earlier end of a broadcast (see applyEnds)
 		// The save is made for the user who pressed End stream, because only a user's changes can
 		// wait for quorum.
 		s.saveAdjusted(auth.WithUser(ctx, v.EndedBy), id, v)

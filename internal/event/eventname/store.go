@@ -43,7 +43,7 @@ type member struct {
 	isRoom     bool
 	room       string // UUID of the room, or of the one that recorded the replay if it still exists
 	privacy    catalog.Privacy
-	start, end time.Time // a room's first and last talk begin then; both are a replay's date
+	start, end time.Time // for a room, the starts of its first and last talk; for a replay, both are its date
 	name       string
 	until      time.Time // a room's name does not apply to later talks; zero for a replay
 }
@@ -157,7 +157,10 @@ func (s *Store) NameRooms(ctx context.Context, channel int64, rooms []string, p 
 	old := nameIn(all, p)
 	isPublic := slices.ContainsFunc(all, func(m member) bool { return slices.Contains(rooms, m.uuid) && m.privacy == catalog.Public })
 	event := slices.DeleteFunc(all, func(m member) bool {
-		belongs := slices.Contains(rooms, m.room) || m.name == old && (old != "" || isPublic)
+		isOfGivenRoom := slices.Contains(rooms, m.room)
+		hasPreviousName := old != "" && m.name == old
+		mayGetFirstName := old == "" && m.name == "" && isPublic
+		belongs := isOfGivenRoom || hasPreviousName || mayGetFirstName
 		return !belongs || !m.overlaps(p)
 	})
 	return s.propose(ctx, setName{Name: name, ForProgram: true}, event)
@@ -183,7 +186,8 @@ func (s *Store) Name(ctx context.Context, v *catalog.Video, name string) error {
 	before := slices.Clone(all[:i])
 	slices.Reverse(before)
 	event := slices.Concat(all[i:i+1], adjoiningTalks(all[i], before), adjoiningTalks(all[i], all[i+1:]))
-	// The rooms follow, or their next talk would bring the old name back.
+	// Also rename the rooms that have one of those talks' names. Their next talk would otherwise
+	// bring the old name back.
 	for _, m := range all {
 		if m.isRoom && m.name != "" && slices.ContainsFunc(event, func(talk member) bool { return talk.name == m.name }) {
 			event = append(event, m)
@@ -201,8 +205,10 @@ func adjoiningTalks(first member, others []member) (event []member) {
 		if m.isRoom {
 			continue
 		}
-		// The archive shows only listed talks, so their gap counts from the previous listed one.
-		if m.privacy.IsListedFor(true) {
+		// Each talk's gap counts from the previous talk. The archive shows only listed talks, so a
+		// listed talk's gap counts from the previous listed one instead.
+		const loggedIn = true
+		if m.privacy.IsListedFor(loggedIn) {
 			previous, previousListed = previousListed, m.start
 		}
 		if m.start.Sub(previous).Abs() > collections.EventGap {
@@ -217,7 +223,8 @@ func adjoiningTalks(first member, others []member) (event []member) {
 // propose applies a command to those of the members that it would change.
 func (s *Store) propose(ctx context.Context, c setName, members []member) error {
 	for _, m := range members {
-		// A room that already has the name still needs the command if its program now ends at another time.
+		// A room's name lasts until nameLifetime after the start of its last talk. If the program
+		// has changed that time, the room needs the command even if it already has the name.
 		hasOtherProgram := c.ForProgram && m.isRoom && m.name != "" && !m.until.Equal(m.end.Add(nameLifetime))
 		if m.name != c.Name || hasOtherProgram {
 			c.Videos = append(c.Videos, namedVideo{UUID: m.uuid, Old: m.name})

@@ -80,9 +80,10 @@ func (a API) listChannels(c *api.Call, q *channelsQuery, _ *api.None) (audioChan
 	}
 	id := c.Video.LiveID()
 	snap, err := a.Register.Store.load(c.Context())
-	// A language's on-air ID changes whenever the parent withholds a broadcast from viewers, so it is
-	// derived from the last withheld epoch. Under a safety delay, this node's listeners may still be
-	// hearing the previous broadcast, and then need the ID that the language had in it.
+	// A language's on-air ID is derived from lastWithheld, the parent's last epoch whose media
+	// viewers may no longer get. A new ID thus cuts off the language's old audio too. Under a safety
+	// delay, this node's listeners may still be hearing the previous broadcast, and then need the ID
+	// that the language had in it.
 	_, lastWithheld, streamErr := a.Register.Store.library.Stream(id)
 	if s, _ := a.Lives.Get(id); s.PlaysPrevious() {
 		lastWithheld, streamErr = a.Register.Store.library.LastWithheldHere(id)
@@ -108,6 +109,7 @@ func (a API) listChannels(c *api.Call, q *channelsQuery, _ *api.None) (audioChan
 		if reply.Preview {
 			stream = l.offAirID()
 		}
+		// An entry for the room's sound changes the first channel instead of adding one.
 		switch {
 		case l.Code != roomCode:
 			reply.Channels = append(reply.Channels, a.channel(l, stream, query))
@@ -166,13 +168,13 @@ func (a API) channel(l language, stream media.LiveID, query string) audioChannel
 	if s.Playout == nil {
 		c.Speaking = a.hasSource(stream)
 	}
-	under := func(prefix string) string {
+	urlUnder := func(prefix string) string {
 		if prefix == "" {
 			return ""
 		}
 		return prefix + string(stream) + query
 	}
-	c.Stream, c.WHEPURL, c.PushURL, c.ListenURL = string(stream), under(a.WHEP), under(a.Push), under(a.Listen)
+	c.Stream, c.WHEPURL, c.PushURL, c.ListenURL = string(stream), urlUnder(a.WHEP), urlUnder(a.Push), urlUnder(a.Listen)
 	if !a.HasWebRTC() {
 		c.WHEPURL = ""
 	}
@@ -219,7 +221,8 @@ func (a API) getInterpreterStatus(c *api.Call, _ *api.None, in *interpreterKey) 
 		live, err = a.Register.current(c.Context(), l)
 	}
 	_, refused := errors.AsType[*broadcast.Refusal](err)
-	isUnknownKey := err == nil && !ok || errors.Is(err, broadcast.ErrUnknownKey)
+	isNotStored := err == nil && !ok
+	isUnknownKey := isNotStored || errors.Is(err, broadcast.ErrUnknownKey)
 	if refused || isUnknownKey {
 		return reply, api.Errorf(http.StatusNotFound, "This link was revoked, or its stream has ended.")
 	} else if err != nil {

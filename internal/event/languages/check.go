@@ -16,8 +16,8 @@ import (
 const maxPause = 8 * time.Second
 
 var (
-	interpreterLost   = speech.NewReason("interpreter_lost", false)
-	interpreterSilent = speech.NewReason("interpreter_silent", true)
+	interpreterLost   = speech.NewReason("interpreter_lost", false)  // an error
+	interpreterSilent = speech.NewReason("interpreter_silent", true) // only a warning
 	// interpreterMissing is only a warning, because a room may keep a language that some events do not use.
 	interpreterMissing = speech.NewReason("interpreter_missing", true)
 )
@@ -109,21 +109,22 @@ func (i Interpreters) hasReceiver(id media.LiveID, s *broadcast.Status) bool {
 // judgeLanguage returns whether a language is heard. id and s are the ID and the status of its own stream.
 func (i Interpreters) judgeLanguage(ctx context.Context, l language, id media.LiveID, s, parent *broadcast.Status) health.Result {
 	subject := string(l.parent)
-	// Find out why the interpreter is not heard, and for how long. gap is the time since the last
-	// media.
+	// gap is the time since the language's last media of any kind, and Vitals.Silence is how long
+	// its audio has been silent. unheard is how long listeners have heard no interpreter, for either
+	// cause.
 	gap, isConnected := i.Lives.Feeding(id)
 	reason, unheard := interpreterLost, time.Since(s.Since)
 	switch {
-	case isConnected && gap >= sourceTimeout:
+	case isConnected && gap >= sourceTimeout: // the source sends nothing
 		unheard = gap
-	case isConnected && s.Vitals.Silence < maxPause:
+	case isConnected && s.Vitals.Silence < maxPause: // the interpreter is heard
 		return health.Kept(subject)
-	case isConnected:
+	case isConnected: // the source sends only silence
 		reason, unheard = interpreterSilent, s.Vitals.Silence
-	case s.State.IsOpen(): // the source has disconnected, which the initial values describe
-	case l.Input != nil: // the sound card's job leaves the alarm to this check
+	case s.State.IsOpen(): // the source disconnected at s.Since, so reason and unheard stay as they are
+	case l.Input != nil: // a sound card should feed the language, but does not
 		unheard = time.Since(parent.Started)
-	case l.Code == roomCode: // guests hear the encoder's audio
+	case l.Code == roomCode: // the room's sound needs no source, because guests then hear the encoder's audio
 		return health.NotDue(subject)
 	default:
 		return i.judgeMissing(ctx, l)

@@ -52,25 +52,25 @@ func (p *post) lateness(recent []acceptedPost) lateness {
 	if previous == nil {
 		return lateness{}
 	}
-	elapsed := time.UnixMilli(p.written()).Sub(time.UnixMilli(previous.written()))
-	return previous.late.next(elapsed, time.Since(previous.at))
+	writtenGap := time.UnixMilli(p.written()).Sub(time.UnixMilli(previous.written()))
+	return previous.late.next(writtenGap, time.Since(previous.at))
 }
 
 // next returns the lateness of a post, given the lateness l of the one before it. The arguments are
 // the time between the two posts by the sender's clock, and the time between their arrivals.
-func (l lateness) next(written, arrived time.Duration) lateness {
-	change := arrived - written
+func (l lateness) next(writtenGap, arrivalGap time.Duration) lateness {
+	change := arrivalGap - writtenGap
 	switch {
-	case written < 0: // the clock was set back
+	case writtenGap < 0: // the clock was set back
 		return lateness{}
-	case written == 0: // the clock is coarse or stopped
+	case writtenGap == 0: // the clock is coarse or stopped
 		return l
-	case change.Abs() > min(written/4, time.Second): // a backlog is growing or draining
+	case change.Abs() > min(writtenGap/4, time.Second): // a backlog is growing or draining
 		return lateness{delay: max(l.delay+change, 0)}
-	case l.steady+written >= maxSteadyDelay: // the delay is only a difference between the clocks
+	case l.steady+writtenGap >= maxSteadyDelay: // the delay is only a difference between the clocks
 		return lateness{}
 	}
-	return lateness{delay: max(l.delay+change, 0), steady: l.steady + written}
+	return lateness{delay: max(l.delay+change, 0), steady: l.steady + writtenGap}
 }
 
 // position is a stream's live edge at one time.
@@ -113,8 +113,8 @@ func (all positions) add(p position) positions {
 	return append(all[max(0, len(all)+1-maxPositions):], p)
 }
 
-// entryBefore returns an entry for text that was written some time before the current position. It
-// has the session of that time, so a backlog stays with its own talk.
+// entryBefore returns an entry, without text, for the place in the media at which text of the given
+// age was written. The entry has the session of that time, so a backlog stays with its own talk.
 func (all positions) entryBefore(now position, age time.Duration) entry {
 	// next is the first known position at or after the time of writing. Its offset is then moved back
 	// to that time.
@@ -124,7 +124,8 @@ func (all positions) entryBefore(now position, age time.Duration) entry {
 		next = all[i]
 	}
 	next.entry.Cue.Offset -= next.at.Sub(written)
-	// A captioner trails the speech, so text written soon after an unrecorded talk may belong to it.
+	// A captioner trails the speech by up to maxLag, so text written that soon after an unrecorded
+	// talk may belong to it.
 	if !next.unrecordedAt.IsZero() && written.Sub(next.unrecordedAt) < maxLag {
 		next.entry.Unrecorded, next.entry.Save = true, false
 	}

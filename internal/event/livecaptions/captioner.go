@@ -25,8 +25,8 @@ const (
 )
 
 var (
-	captionerLost    = speech.NewReason("captioner_lost", false)
-	captionerStopped = speech.NewReason("captioner_stopped", true)
+	captionerLost    = speech.NewReason("captioner_lost", false)   // an error: the typing page is gone
+	captionerStopped = speech.NewReason("captioner_stopped", true) // only a warning: the text has stopped
 )
 
 // activity is what the ingest node has heard from the captioners of a broadcast, in any language.
@@ -61,11 +61,11 @@ func (a *activity) fault() (*health.Reason, time.Duration) {
 	// The last text counts as typed if a typing page was open when it arrived, or has been since.
 	wasTyped := a.textAt.Sub(a.pageAt) < pageTimeout
 	switch {
-	case sinceText < pageTimeout:
+	case sinceText < pageTimeout: // text this recent shows that the captioner is connected
 		return nil, 0
 	case wasTyped && sincePage >= pageTimeout: // the page was closed or has lost its connection
 		return captionerLost, min(sinceText, sincePage)
-	case wasTyped && sinceText < maxTypingGap, sinceText < maxTextGap:
+	case wasTyped && sinceText < maxTypingGap, sinceText < maxTextGap: // a normal pause
 		return nil, 0
 	}
 	return captionerStopped, sinceText

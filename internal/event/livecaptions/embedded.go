@@ -14,9 +14,9 @@ import (
 // decoder decodes the CEA-608 captions of one epoch.
 type decoder struct {
 	cea608.Decoder
-	id     string // begins the IDs of its cues
-	last   *live.CaptionFrame
-	dataAt time.Time
+	id     string             // begins the IDs of its cues
+	last   *live.CaptionFrame // the latest video frame with caption data
+	dataAt time.Time          // when that frame was decoded
 }
 
 // decodeEmbedded decodes the new CEA-608 captions, which are embedded in the video, of the streams

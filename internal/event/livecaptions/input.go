@@ -43,7 +43,7 @@ type post struct {
 	Fragments []fragment   `json:"fragments"`
 	// FromPage marks the empty post with which the typing page asks for the stream's state.
 	FromPage bool `json:"fromPage,omitempty"`
-	embedded bool
+	embedded bool // the text was decoded from the video instead of posted
 }
 
 type fragment struct {
@@ -145,6 +145,8 @@ func (s *Service) accept(p post) receipt {
 	late := p.lateness(s.recentPosts(p.Stream))
 	in.remember(p, late)
 	for _, f := range p.Fragments {
+		// f.Age is how long before its post the text was written, and late.delay how long the post
+		// was held up on its way here.
 		age := f.Age + late.delay
 		if age > time.Since(status.Since) {
 			continue // it was said before Go live, or during a break
@@ -156,7 +158,8 @@ func (s *Service) accept(p post) receipt {
 		}
 		e.Cue.Language, e.Cue.Text = p.Language, f.Text
 		s.outbox.add(e)
-		s.add(e, false) // false: the entry need not wait for a safety delay
+		const delayed = false // the entry need not wait for a safety delay
+		s.add(e, delayed)
 	}
 	return receipt{Result: accepted, LastSeq: in.lastSeq}
 }

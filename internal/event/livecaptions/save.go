@@ -56,8 +56,8 @@ type saver struct {
 	settled  map[journalID]sources   // journals that need nothing until their sources change
 	carried  map[journalID]int64     // each journal's size when its end was copied to the next
 	refused  map[journalID]time.Time // when a limit last kept a journal from being saved
-	redacted map[redaction]bool
-	failure  string // the last one that was logged
+	redacted map[redaction]bool      // see redactReplays
+	failure  string                  // the last one that was logged
 }
 
 // ReplaySaved makes the service add the captions to new replays now. It does not block.
@@ -134,12 +134,13 @@ func (s *saver) process(ctx context.Context, id journalID) error {
 	if !discarded && status.State != catalog.RecordingSaved {
 		return nil
 	}
-	from := sources{journalBytes: s.journals.size(id), duration: status.Recording.Duration}
-	if status.EndSegment != catalog.NoEndSegment && s.carried[id] != from.journalBytes {
+	current := sources{journalBytes: s.journals.size(id), duration: status.Recording.Duration}
+	hasRolledOver := status.EndSegment != catalog.NoEndSegment
+	if hasRolledOver && s.carried[id] != current.journalBytes {
 		if err := s.carryPastCut(id, status.EndSegment); err != nil {
 			return err
 		}
-		s.carried[id] = from.journalBytes
+		s.carried[id] = current.journalBytes
 		signal(s.saveNow)
 	}
 	if discarded {
@@ -151,8 +152,8 @@ func (s *saver) process(ctx context.Context, id journalID) error {
 		return nil
 	}
 	delete(s.refused, id)
-	if s.settled[id] != from {
-		if err := s.save(ctx, id, from); err != nil {
+	if s.settled[id] != current {
+		if err := s.save(ctx, id, current); err != nil {
 			return err
 		}
 	}
@@ -185,7 +186,7 @@ func isOlder(path string, age time.Duration) bool {
 
 // save gives a session's replay the captions from a journal. If nothing had to be written and this
 // node has the whole recording, it marks the journal as settled, so that later sweeps skip it.
-func (s *saver) save(ctx context.Context, id journalID, from sources) error {
+func (s *saver) save(ctx context.Context, id journalID, current sources) error {
 	timeline, err := s.opts.Timeline(ctx, id.Session)
 	if timeline == nil { // err is nil if this node has no copy of the recording
 		return err
@@ -205,7 +206,7 @@ func (s *saver) save(ctx context.Context, id journalID, from sources) error {
 	}
 	// After a write, the next sweep checks that another node has not overwritten it with less.
 	if !written && !timeline.Partial {
-		s.settled[id] = from
+		s.settled[id] = current
 	}
 	return nil
 }
@@ -247,27 +248,28 @@ func (s *saver) putTrack(ctx context.Context, id journalID, cues []placedCue, du
 // applied. It leaves out cues whose media was not recorded, cues that may belong to a preceding talk
 // that must not be recorded, and blank cues at the start.
 func (s *saver) place(ctx context.Context, id journalID, t *Timeline) (cues []placedCue, _ error) {
-	first, err := s.firstSafeTime(ctx, id.Session)
+	earliest, err := s.firstSafeTime(ctx, id.Session)
 	if err != nil {
 		return nil, err
 	}
 	correctable := map[string]int{} // indexes in cues, by ID
 	err = s.journals.read(id, func(c cue) {
 		start, recorded := t.Starts[SegmentID{Epoch: c.Epoch, Number: c.Segment}]
-		leadingBlank := len(cues) == 0 && (c.Text == "" || c.Text == "\n")
+		leadingBlank := len(cues) == 0 && (c.Text == clearScreen || c.Text == "\n")
 		at := start + c.Offset
-		if !recorded || at < first || leadingBlank {
+		if !recorded || at < earliest || leadingBlank {
 			return
 		}
 		for _, fix := range c.Corrections {
 			if i, ok := correctable[fix.ID]; ok {
+				// An empty correction removes the cue's text. It must not become a clearScreen cue.
 				cues[i].text = cmp.Or(fix.Text, noText)
 			}
 		}
 		if c.Embedded {
 			correctable[c.ID] = len(cues)
 		}
-		cues = append(cues, placedCue{segment: start, at: at, text: c.Text})
+		cues = append(cues, placedCue{segmentStart: start, at: at, text: c.Text})
 	})
 	return cues, err
 }

@@ -35,8 +35,8 @@ const (
 	// activeInterval is the precision of embedded and delayed captions.
 	activeInterval = 100 * time.Millisecond
 	idleInterval   = time.Second
-	// drainTime is how long text stays available whatever its session, for viewers who are still
-	// playing the last seconds.
+	// drainTime is how long text stays available even if its broadcast has ended, for viewers who
+	// are still playing the last seconds.
 	drainTime = 15 * time.Second
 	// forgetAfter is how long a stream's state outlives its broadcast.
 	forgetAfter = 3 * time.Minute
@@ -339,23 +339,23 @@ func (s *Service) openSession(id media.LiveID) string {
 func (s *Service) mayServe(e *entry, recent, hasEnded bool) bool {
 	v, ok := s.opts.Library.Video(string(e.Stream))
 	// These are the first segments that the stream may serve from memory and from its recordings.
-	buffered, recorded := s.opts.Library.FirstSegment(e.Stream)
+	firstBuffered, firstRecorded := s.opts.Library.FirstSegment(e.Stream)
 	// Anyone with the link could read an unlisted stream's text, so making that public widens nothing.
 	wasWidened := ok && e.Privacy != catalog.Unlisted && v.Privacy.MorePublicThan(e.Privacy)
-	if !ok || wasWidened || e.Cue.Segment < buffered {
+	if !ok || wasWidened || e.Cue.Segment < firstBuffered {
 		return false
 	}
 	if !s.opts.Library.AdmitEpoch(e.Stream, e.Cue.Epoch, hasEnded) {
 		return false
 	}
-	// Text that may belong to an unrecorded talk is only shown live. kept is the first segment after
-	// the last such talk, or 0.
-	kept := s.opts.Library.FirstKept(e.Stream)
-	if e.Unrecorded || kept > 0 && e.Cue.mayPrecede(kept) {
+	// Text that may belong to an unrecorded talk is only shown live. afterTalk is the first segment
+	// after the last such talk, or 0 if there was none.
+	afterTalk := s.opts.Library.FirstKept(e.Stream)
+	if e.Unrecorded || afterTalk > 0 && e.Cue.mayPrecede(afterTalk) {
 		return recent
 	}
 	// An older line is served only if the recording may serve its segment too.
-	return recent || e.Cue.Segment >= recorded
+	return recent || e.Cue.Segment >= firstRecorded
 }
 
 // Languages lists the languages in which a stream or its rehearsal has or expects captions.

@@ -34,10 +34,16 @@ var (
 	sentenceEnd = regexp.MustCompile(`[.!?。\n]$`)
 )
 
-// placedCue is a cue with times in a recording.
+// clearScreen is the text of a cue that clears the screen.
+const clearScreen = ""
+
+// placedCue is a cue, which is a piece of caption text, with times from the start of a recording.
 type placedCue struct {
-	segment, at time.Duration
-	text        string
+	segmentStart time.Duration // start of the media segment that the cue belongs to; used only for sorting
+	at           time.Duration // when the cue appears: segmentStart plus the cue's offset, which may be negative
+	// text has two special values. clearScreen ends the text that is showing. noText shows and ends
+	// nothing: the cue only corrected earlier ones, or a correction has removed its text.
+	text string
 }
 
 // block is the text that a replay shows at once.
@@ -64,8 +70,10 @@ func improves(stored []byte, cues int, duration time.Duration) bool {
 // encodeTrack returns compressed WebVTT. If that exceeds the catalog's limit, it uses longer blocks,
 // and as a last resort omits the last cues.
 func encodeTrack(cues []placedCue, duration time.Duration) (body []byte, omitted int, err error) {
-	// After a failover, the cues of two nodes may have arrived out of order.
-	slices.SortStableFunc(cues, func(a, b placedCue) int { return cmp.Compare(a.segment, b.segment) })
+	// After a failover, the cues of two nodes may have arrived out of order. Sorting by segment
+	// repairs that, and keeps the cues of one segment in their order of arrival.
+	slices.SortStableFunc(cues, func(a, b placedCue) int { return cmp.Compare(a.segmentStart, b.segmentStart) })
+	// Each round encodes the first kept cues, in blocks that show for at least shortest.
 	for kept, shortest := len(cues), minDisplay; ; {
 		vtt := fmt.Appendf(nil, header, len(cues), int(duration.Seconds()))
 		for _, b := range group(cues[:kept], duration, shortest) {
@@ -87,27 +95,28 @@ func encodeTrack(cues []placedCue, duration time.Duration) (body []byte, omitted
 	}
 }
 
-// group joins cues, which may be single words, into blocks. A block lasts for at least the given time
-// unless the source clears it.
+// group joins cues, which may be single words, into blocks. duration is the recording's length. A
+// block is not replaced until it has shown for the time given by shortest, but a clearScreen cue can
+// end it sooner.
 func group(cues []placedCue, duration, shortest time.Duration) (blocks []block) {
-	var previous time.Duration
+	var previousAt time.Duration
 	for _, c := range cues {
-		if c.text == noText {
+		if c.text == noText { // nothing to show, and the current block stays
 			continue
 		}
 		// A cue starts early enough to be read before the video ends, but never before the previous
 		// cue.
-		at := max(min(c.at, duration-minDisplay), previous)
+		at := max(min(c.at, duration-minDisplay), previousAt)
 		readingTime := time.Duration(utf8.RuneCountInString(c.text)) * timePerCharacter
 		end := min(at+max(holdTime, readingTime), duration)
-		paused := at-previous > maxPause
-		previous = at
+		paused := at-previousAt > maxPause
+		previousAt = at
 		// If the last block is still showing, the cue clears it, joins it or replaces it.
 		if n := len(blocks); n > 0 && at < blocks[n-1].end {
 			b := &blocks[n-1]
 			complete := paused || b.endsBefore(c.text)
 			switch {
-			case c.text == "": // clears the block, but not before it has shown for a moment
+			case c.text == clearScreen: // ends the block, but not before it has shown for a moment
 				b.end = min(b.end, max(at, b.start+minDisplay/2))
 			// The cue joins the block if the block has not shown for long enough or is incomplete. A
 			// lone newline only ends the block's line, so it joins too.
