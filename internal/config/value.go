@@ -120,7 +120,8 @@ func (ld *loader) setSingleValue(n *yaml.Node, v reflect.Value, path string, sou
 	n.Value = value
 	// Templates put numbers and booleans in quotes, which makes them strings. Clear the tag and the
 	// quoting, so that the decoder infers the type. A quoted null stays a string and is rejected.
-	if v.Kind() != reflect.String && (&yaml.Node{Kind: yaml.ScalarNode, Value: value}).ShortTag() != "!!null" {
+	unquoted := &yaml.Node{Kind: yaml.ScalarNode, Value: value}
+	if v.Kind() != reflect.String && unquoted.ShortTag() != "!!null" {
 		n.Tag, n.Style = "", 0
 	}
 	if v.Type() == reflect.TypeFor[Secret]() && n.Value == redacted {

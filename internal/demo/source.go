@@ -29,8 +29,8 @@ type source struct {
 	sendCue func(n *app.Node, text string) error
 
 	clip     *encoder.Clip
-	due      chan string   // cues that are waiting to be sent
-	keyframe time.Duration // the last one that was sent, as an offset into the clip
+	dueCues  chan string   // cues that are waiting to be sent
+	keyframe time.Duration // offset into the clip of the last keyframe that was sent
 
 	receiver atomic.Pointer[app.Node] // the node of the current connection; nil between connections
 }
@@ -42,13 +42,13 @@ func (d *demo) startSource(ctx context.Context, flv string, s *source) error {
 		return fmt.Errorf("load the clip of %q: %w", s.stream.Title, err)
 	}
 	s.clip = clip
-	s.due = make(chan string, 1)
+	s.dueCues = make(chan string, 1)
 	d.workers.Go(func() {
-		defer close(s.due)
+		defer close(s.dueCues)
 		d.keepPublishing(ctx, s)
 	})
 	d.workers.Go(func() {
-		for text := range s.due {
+		for text := range s.dueCues {
 			// The visitor may stop a node or turn captions off, so a lost cue is normal and is not
 			// retried. The error is left out of the log, because it can contain a key.
 			n, err := d.anyNode()
@@ -90,20 +90,20 @@ func (d *demo) keepPublishing(ctx context.Context, s *source) {
 // reconnect, it resumes at the last keyframe that the previous connection sent. A packet's Due is
 // the time at which to send it, and its Time is its timestamp in milliseconds.
 func (s *source) packets(yield func(encoder.Packet) bool) {
-	from := s.keyframe
+	resumeAt := s.keyframe
 	cueLength := s.clip.Duration / time.Duration(len(s.cues))
 	// Resume with the cue whose start is nearest to that keyframe.
-	nextCue := int((from + cueLength/2) / cueLength)
+	nextCue := int((resumeAt + cueLength/2) / cueLength)
 	for p := range s.clip.Loop() {
-		position := p.Due
+		position := p.Due // keeps growing as the clip repeats
 		// Skip the frames before that keyframe, and shift the times of the rest to start at zero.
 		// Packets other than frames are always sent.
 		if p.IsFrame() {
-			if position < from {
+			if position < resumeAt {
 				continue
 			}
-			p.Due -= from
-			p.Time -= from.Milliseconds()
+			p.Due -= resumeAt
+			p.Time -= resumeAt.Milliseconds()
 		}
 		if !yield(p) {
 			return
@@ -113,7 +113,7 @@ func (s *source) packets(yield func(encoder.Packet) bool) {
 		}
 		if position >= time.Duration(nextCue)*cueLength+cueDelay {
 			select {
-			case s.due <- s.cues[nextCue%len(s.cues)]:
+			case s.dueCues <- s.cues[nextCue%len(s.cues)]:
 			default: // media never waits for text
 			}
 			nextCue++

@@ -126,7 +126,8 @@ func parseMediaToken(token string) (t mediaToken, ok bool) {
 	size := base64.RawURLEncoding.DecodedLen(len(token))
 	// Accept only whole groups of four Base64 characters, and only the two sizes of a token: with
 	// and without a user ID.
-	if len(token)%4 != 0 || size != len(b) && size != len(b)-userSize {
+	hasUserID, lacksUserID := size == len(b), size == len(b)-userSize
+	if len(token)%4 != 0 || !hasUserID && !lacksUserID {
 		return t, false
 	}
 	// The decoder skips line breaks. Checking the decoded length rejects a token that contains any.
@@ -140,7 +141,7 @@ func parseMediaToken(token string) (t mediaToken, ok bool) {
 	t.expires, t.userID = bigEndian(b[:expirySize]), bigEndian(b[expirySize:size-macSize])
 	copy(t.mac[:], b[size-macSize:])
 	// Reject an explicit user ID of 0, which encode would have omitted.
-	return t, t.userID != 0 || size < len(b)
+	return t, t.userID != 0 || lacksUserID
 }
 
 func bigEndian(b []byte) (n int64) {

@@ -41,7 +41,8 @@ type Appearance struct {
 	FrontVideo   string `json:"frontVideo" narrow:"clear" rule:"line,max=200" doc:"The UUID of a public stream or video to show as the front page."`
 }
 
-// AppearanceDeclaration declares which values of the setting are narrower.
+// AppearanceDeclaration tells package siteconfig, through the narrow tags of Appearance, which
+// changes to the setting publish less.
 var AppearanceDeclaration = siteconfig.Declare[Appearance](AppearanceSetting)
 
 // Brand is the instance's appearance at one moment. It is immutable.

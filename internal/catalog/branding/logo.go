@@ -20,7 +20,8 @@ type Logo struct {
 	Plate string `json:"plate,omitempty" narrow:"none"`
 }
 
-// LogoDeclaration declares which values of the setting are narrower.
+// LogoDeclaration tells package siteconfig, through the narrow tags of Logo, which changes to the
+// setting publish less.
 var LogoDeclaration = siteconfig.Declare[Logo](LogoSetting)
 
 // NewLogo converts an image file. Its errors are those of poster.ReadLogo.

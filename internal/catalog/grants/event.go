@@ -117,7 +117,8 @@ type notice struct {
 // apply carries out the event for the grants of one kind. It continues after an error.
 func (r *run) apply(ctx context.Context, kind *Kind) error {
 	action := r.event.action(kind)
-	if action.Reason != "" { // only Keep sets a reason
+	keepsAll := action.Reason != "" // an action has a reason only to explain why it ends no grant
+	if keepsAll {
 		return nil
 	}
 	// Each kind is read only now, because revoking an earlier kind may have changed it.
@@ -161,7 +162,8 @@ func (r *run) judge(ctx context.Context, action Action, g Grant) (Verdict, error
 	if r.event.Type == Theft || r.event.Type == Restore {
 		return action.Others, nil
 	}
-	// A grant that does not work is left alone, except that SuspendOwn also covers one that is off.
+	// A grant that is suspended or turned off is left alone. The exception is the action SuspendOwn,
+	// which suspends the leaving person's grants even if they are turned off.
 	isIgnoredAsOff := g.Off && action != SuspendOwn
 	if g.Suspended || isIgnoredAsOff {
 		return Kept, nil

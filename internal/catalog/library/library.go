@@ -65,7 +65,8 @@ type Library struct {
 	suspended map[media.LiveID]int
 }
 
-// entry is the cached state of one video.
+// entry is the cached state of one video. For a stream, the cutoff says which of its earlier media
+// is withheld, for example because its privacy has changed since.
 type entry struct {
 	catalog.Video
 	cutoff   catalog.Cutoff
@@ -112,7 +113,8 @@ func (l *Library) Title(uuid string) (string, bool) {
 	return v.Name, true
 }
 
-// Stream returns a stream's video and the latest epoch that it withholds (see catalog.Cutoff).
+// Stream returns a stream's video, and the latest epoch whose media viewers may no longer get (see
+// catalog.Cutoff).
 func (l *Library) Stream(id media.LiveID) (catalog.Video, media.Epoch, error) {
 	e, err := l.lookup(string(id))
 	if err != nil {
@@ -252,7 +254,8 @@ func (l *Library) Admit(id media.LiveID, token string) Access {
 }
 
 // AdmitEpoch reports whether a stream's buffered media of the given epoch may be served (see
-// catalog.Cutoff). Every output protocol must call it after Admit.
+// catalog.Cutoff). ended says that the media's broadcast is over. Every output protocol must call it
+// after Admit.
 func (l *Library) AdmitEpoch(id media.LiveID, epoch media.Epoch, ended bool) bool {
 	e, err := l.lookup(string(id))
 	if err != nil {
@@ -289,7 +292,8 @@ func (l *Library) LastWithheldHere(id media.LiveID) (media.Epoch, error) {
 // available, because the next one has begun.
 func (l *Library) IsPreviousBroadcast(id media.LiveID, epoch media.Epoch) bool {
 	e, err := l.lookup(string(id))
-	return err == nil && !e.cutoff.Allows(epoch, false) && e.cutoff.Delayed().Allows(epoch, false)
+	const ended = false // judge by the epoch alone
+	return err == nil && !e.cutoff.Allows(epoch, ended) && e.cutoff.Delayed().Allows(epoch, ended)
 }
 
 // FirstSegment returns the lowest media sequence numbers that a stream may serve from memory and

@@ -50,13 +50,14 @@ type Watcher struct {
 	clockSet chan struct{}
 
 	lastCluster, lastSystem clock.Reading // cluster time and system clock at the last check
-	// earliest is a lower bound on the true time. An earlier clock must be confirmed.
+	// earliest is a lower bound on the true time. A system clock that is set back beyond it is not
+	// trusted by itself.
 	earliest clock.Reading
 	// unconfirmedSince is the start of the dates that no time server has confirmed, or zero.
 	unconfirmedSince time.Time
 	rewindUntil      time.Time // end of the current rewindWindow
 	leading          bool      // this node is the leader and has caught up with the log
-	pending          []shift   // steps that are not committed yet
+	pending          []shift   // corrections of dates, one per step, that are not committed yet
 }
 
 // New returns a Watcher that corrects the dates written from now on. The earliest argument is a
@@ -107,9 +108,11 @@ func (w *Watcher) check(ctx context.Context) {
 	if step := clusterNow.StepSince(w.lastCluster); step != 0 {
 		w.noteStep(clusterNow, step, wasLeading && w.leading)
 	}
+	wasSetBack := systemNow.StepSince(w.lastSystem) < 0
+	isBeforeEarliest := systemNow.StepSince(w.earliest) < 0
 	// If the system clock was set back, but not to before the known lower bound, trust it for a
 	// while.
-	if systemNow.StepSince(w.lastSystem) < 0 && systemNow.StepSince(w.earliest) >= 0 {
+	if wasSetBack && !isBeforeEarliest {
 		w.rewindUntil = time.Now().Add(rewindWindow)
 	}
 	w.lastCluster, w.lastSystem = clusterNow, systemNow
@@ -120,6 +123,7 @@ func (w *Watcher) check(ctx context.Context) {
 	if !w.proposePending(ctx) {
 		return
 	}
+	// offset is how far the system clock is ahead of the cluster's time, or 0 if they nearly agree.
 	offset := systemNow.StepSince(clusterNow)
 	switch {
 	case offset == 0 && confirmed:
@@ -152,8 +156,9 @@ func (w *Watcher) trustsSystemClock(now clock.Reading, confirmed bool) bool {
 // noteStep logs a step of the clock and, on the leader, queues the shift that corrects the dates.
 func (w *Watcher) noteStep(now clock.Reading, step time.Duration, leading bool) {
 	w.log.Warn("the clock jumped", "by", step.Round(time.Second), "to", now.Wall.UTC())
-	// The shift's date range stays empty unless this node, as the leader, has written unconfirmed
-	// dates. With an empty range, the shift moves only the dates of running broadcasts.
+	// The shift moves the dates from From to To, and those of running broadcasts. To is the time
+	// that the clock would show without the step. From starts above To, which leaves the range
+	// empty.
 	s := shift{From: math.MaxInt64, To: w.lastCluster.At(now).UnixMilli(), By: step.Milliseconds()}
 	// If this node has written unconfirmed dates as the leader, the shift starts at the first of
 	// them. Otherwise the unconfirmed period begins at the last check. In both cases, the step is

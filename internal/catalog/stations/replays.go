@@ -17,8 +17,8 @@ const (
 	Ordinary Content = iota
 	// Music is the time between a station's shows.
 	Music
-	// Episode is a show, or a station's replay that its owner has renamed or published by hand. So is a part
-	// from the timeline that has any media of an episode.
+	// Episode is a show, or a station's replay that its owner has renamed or published by hand. A
+	// replay that was cut on the stream's timeline is an episode too if it has any media of one.
 	Episode
 )
 
@@ -28,10 +28,12 @@ type Replay struct {
 	Content  Content
 	Duration time.Duration
 	Session  string // names its recording
-	// BeginsIn is the session in which the replay begins, unless its recording is that session's own.
-	// It is set for the music of a show's dropouts, and for a part that was cut on the timeline.
+	// BeginsIn is the session in which the replay begins, unless its recording is that session's
+	// own. It is set for a replay that was cut on the timeline, and for the replay of a show's
+	// dropouts. That is the fallback music that played while the presenter's source was missing.
 	BeginsIn string
-	// Overhang is the most by which such a part can end after the recording from which it has its age.
+	// Overhang is how much younger than its computed age a replay that was cut on the timeline may
+	// be. It takes its age from an existing recording, but can end up to this much later.
 	Overhang time.Duration
 }
 
@@ -76,23 +78,24 @@ func (s *Store) Replays(ctx context.Context) (map[string]Replay, error) {
 		return r, err
 	}
 	rows, err := state.Get(ctx, state.TableReader(s.reader, "episode"), func(q state.Querier) ([]replayRow, error) {
-		isDefault, err := hasDefaultName(ctx, q)
+		defaultNameSQL, err := hasDefaultName(ctx, q)
 		if err != nil {
 			return nil, err
 		}
-		dropouts, err := catalog.DropoutTable(ctx, q)
+		dropoutsSQL, err := catalog.DropoutTable(ctx, q)
 		if err != nil {
 			return nil, err
 		}
-		parts, err := partsTable(ctx, q)
+		editedSQL, err := partsTable(ctx, q)
 		if err != nil {
 			return nil, err
 		}
-		// In the query, v is the replay and e names the show of its session. The name is empty
-		// between shows, and e is NULL if no show was recorded for the session. The music of a show's
-		// dropouts counts as between shows, and so does edited music. The columns are in the order of
+		// The table replay (r) joins three kinds of replays: those of whole sessions, those of a
+		// show's dropouts, and those that were cut on the timeline (edited). r.show is the show's
+		// name, an empty string for music between shows, or NULL if neither is known. Dropouts count
+		// as music between shows, and so does edited music. The selected columns are in the order of
 		// replayRow's fields.
-		return state.List(ctx, q, "replays of stations", scan, `WITH `+dropouts+`, `+parts+`,
+		return state.List(ctx, q, "replays of stations", scan, `WITH `+dropoutsSQL+`, `+editedSQL+`,
 			replay (video_id, stream_id, dropout_of, show) AS (
 				SELECT v.id, s.video_id, '', e.name
 					FROM session s CROSS JOIN video v ON v.uuid = s.replay LEFT JOIN episode e ON e.session_id = s.id
@@ -101,7 +104,7 @@ func (s *Store) Replays(ctx context.Context) (map[string]Replay, error) {
 				UNION ALL SELECT video_id, stream_id, '', iif(is_music, '', NULL) FROM edited)
 			SELECT v.uuid, stream.uuid, (SELECT COALESCE(MIN(session), '') FROM recording WHERE video_id = v.id),
 				COALESCE(part.begins_in, r.dropout_of), (SELECT COALESCE(SUM(duration), 0) FROM recording WHERE video_id = v.id),
-				COALESCE(part.overhang, 0), v.privacy = ?, NOT `+isDefault+`, COALESCE(NOT part.is_music, FALSE),
+				COALESCE(part.overhang, 0), v.privacy = ?, NOT `+defaultNameSQL+`, COALESCE(NOT part.is_music, FALSE),
 				COALESCE(r.show <> '', FALSE), r.show IS ''
 			FROM replay r
 			CROSS JOIN video v ON v.id = r.video_id
@@ -136,8 +139,10 @@ func (s *Store) Replays(ctx context.Context) (map[string]Replay, error) {
 	return replays, nil
 }
 
-// partsTable returns SQL for a WITH clause that defines the table edited, which lists the replays that were edited
-// on a timeline. It is empty until every node can do that.
+// partsTable returns SQL for a WITH clause that defines the table edited, which lists the replays
+// that were cut on a timeline (parts). The table is empty until every node can cut them. For
+// begins_in and overhang, see Replay. Both are left empty for a part that uses its session's own
+// recording.
 func partsTable(ctx context.Context, q state.Querier) (string, error) {
 	const table = `edited (video_id, stream_id, is_music, begins_in, overhang) AS `
 	exists, err := state.HasTable(ctx, q, "replay_part")

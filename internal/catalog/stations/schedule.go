@@ -48,7 +48,8 @@ type Consent struct {
 	Stream catalog.Privacy            `json:"stream"` // the stream's privacy
 	Replay catalog.Privacy            `json:"replay"` // the privacy of the stream's replays
 
-	Playlists  []string `json:"playlists,omitempty"`
+	Playlists []string `json:"playlists,omitempty"`
+	// NotPrivate holds the playlists' videos that were not private, if Videos cannot list them all.
 	NotPrivate VideoSet `json:"notPrivate,omitempty"`
 }
 
@@ -102,7 +103,10 @@ func (s *Schedule) Location() (*time.Location, error) { return recurrence.Zone(s
 
 // CheckSlots normalizes the slots' times, and returns a *SlotError for the first slot that has an
 // invalid time or overlaps another now or later. A show may overlap slots that are not shows.
-func (s *Schedule) CheckSlots(now time.Time) error { return s.checkSlots(now, true) }
+func (s *Schedule) CheckSlots(now time.Time) error {
+	const showsOverride = true
+	return s.checkSlots(now, showsOverride)
+}
 
 // NeedsUpgrade reports whether a valid schedule uses anything that version 0.3 would get wrong.
 func (s *Schedule) NeedsUpgrade() bool {

@@ -75,7 +75,8 @@ func Update[T any](
 // setting still has oldJSON, which is "" if it must not exist. All nodes must run Shoal 0.5.0 or
 // later.
 func (s *Store) Replace(ctx context.Context, stream media.LiveID, name, oldJSON string, value any) error {
-	return s.replace(ctx, Entry{Stream: stream, Name: name, JSON: oldJSON}, value, false)
+	const admin = false
+	return s.replace(ctx, Entry{Stream: stream, Name: name, JSON: oldJSON}, value, admin)
 }
 
 // modify implements Modify. After a conflict it reads the setting and calls edit again, up to
@@ -117,7 +118,10 @@ func (s *Store) current(ctx context.Context, stream media.LiveID, name string) (
 	return entries[0], nil
 }
 
-// newChange returns the newest command that gives a setting a value, or removes it if that is nil.
+// newChange returns the command that gives a setting a value, or removes it if that is nil. The
+// result contains three versions of the change. change.replace.Older() overwrites the setting,
+// whatever it holds. change.replace does so only if the setting is still old. change itself also
+// lists in Steps what the edit takes away, so that this part can apply even after a conflict.
 func (s *Store) newChange(old Entry, value any, admin bool) (change withdrawV2, err error) {
 	d, err := s.declarationOf(old.Name)
 	if err != nil {
@@ -132,6 +136,8 @@ func (s *Store) newChange(old Entry, value any, admin bool) (change withdrawV2, 
 		change.Value = string(data)
 	}
 	change.Steps = d.Withdrawn(old, change.Value)
+	// A setting that restricts a stream, such as a delay, must be created by the steps if it is
+	// missing.
 	change.Creates = d.Restricts
 	return change, nil
 }
@@ -141,11 +147,11 @@ func (s *Store) replace(ctx context.Context, old Entry, value any, admin bool) e
 	change, err := s.newChange(old, value, admin)
 	switch {
 	case err != nil:
-	// A break must start even if the stored one has changed, so it uses the command that compares
-	// nothing.
+	// A break must start even if the stored one has changed, so it overwrites the setting without
+	// comparing it.
 	case old.Name == BreakSetting && value != nil:
 		_, err = s.proposer.Propose(ctx, change.replace.Older())
-	case len(change.Steps) > 0:
+	case len(change.Steps) > 0: // the edit takes something away
 		err = s.withdraw(ctx, old, change)
 	default:
 		_, err = s.proposer.Propose(ctx, change.replace)

@@ -114,7 +114,9 @@ func (c catalogKinds) replaceVideoDetails(ctx context.Context, uuid string, old,
 	return err
 }
 
-// narrowerSwitches returns the change that gives a video the narrower comment policy and content warning.
+// narrowerSwitches returns the change that gives a video the stricter of its old and newer comment
+// policy, and likewise for its content warning. Package narrow works on JSON: Withdrawn lists what
+// the newer values have taken away, and Apply takes that from the old values.
 func narrowerSwitches(old, newer *videoDetails) (change catalog.VideoChange, err error) {
 	before, err := json.Marshal(catalog.VideoChange{NSFW: &old.NSFW, Comments: &old.Comments})
 	if err != nil {
@@ -132,8 +134,9 @@ func narrowerSwitches(old, newer *videoDetails) (change catalog.VideoChange, err
 	return change, err
 }
 
-// licences keeps a restore from granting a licence again. The field is not among the video details,
-// because that would change the checksums that older lists have.
+// licences keeps a restore from granting a licence again: it clears a licence that has since been
+// changed or removed. The field is not among the video details, because that would change the
+// checksums in the lists that earlier releases have written.
 func (c catalogKinds) licences() Kind {
 	return Content[int64]{
 		Info: Info{Name: "video licence", Table: "video", Commands: []string{"catalog.video.update"}},

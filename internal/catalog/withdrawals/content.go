@@ -79,9 +79,9 @@ type contentLine struct {
 	Value json.RawMessage `json:"value,omitempty"`
 }
 
-// follow adds all versions of an earlier line for the same item to l.Former, except l's current
-// one.
-func (l *contentLine) follow(earlier *contentLine) {
+// inheritVersions adds all versions of an earlier line for the same item to l.Former, except l's
+// current one.
+func (l *contentLine) inheritVersions(earlier *contentLine) {
 	versions := slices.Concat(l.Former, earlier.Former, []string{earlier.Version})
 	slices.Sort(versions)
 	l.Former = slices.DeleteFunc(slices.Compact(versions), func(v string) bool { return v == "" || v == l.Version })
@@ -94,14 +94,14 @@ func (c Content[T]) write(ctx context.Context, q state.Querier, previous []json.
 	unseen := make(map[string]*contentLine, len(lines))
 	for i := range lines {
 		if other := unseen[lines[i].Key]; other != nil { // from another list of this node
-			lines[i].follow(other)
+			lines[i].inheritVersions(other)
 		}
 		unseen[lines[i].Key] = &lines[i]
 	}
 	err := c.List(ctx, q, func(it Item) error {
 		line := contentLine{Kind: c.Name, Key: it.Key, Owner: it.Owner, Version: it.version()}
 		if earlier := unseen[it.Key]; earlier != nil {
-			line.follow(earlier)
+			line.inheritVersions(earlier)
 			delete(unseen, it.Key)
 		}
 		// An older state needs the value only to replace a former version, or to add the item.
@@ -140,7 +140,7 @@ func (c Content[T]) writeMissing(ctx context.Context, q state.Querier, missing [
 		// An item counts as removed only if it has not disappeared together with its owner.
 		if l.Owner == "" || exists[l.Owner] {
 			removed := &contentLine{Kind: l.Kind, Key: l.Key}
-			removed.follow(l)
+			removed.inheritVersions(l)
 			l = removed
 		}
 		// Skip a line that would change nothing. A line with only a value is kept: a restore brings

@@ -11,13 +11,16 @@ import (
 	"shoal/internal/media"
 )
 
-// settingNamed is an SQL condition for the rows of s whose name a declaration's name (?1) covers.
+// settingNamed is an SQL condition for the settings s that a declaration covers. ?1 is the
+// declaration's name. It matches that name exactly, or as a prefix if it ends in a slash.
 const settingNamed = `(s.name = ?1 OR ?1 GLOB '*/' AND instr(s.name, ?1) = 1)`
 
 // errUnchanged leaves a site setting as it is.
 var errUnchanged = errors.New("setting is unchanged")
 
-// OfStreamSettings returns a kind for each of a store's declarations that has a field to narrow.
+// OfStreamSettings returns a kind for each declared stream setting that a restore can narrow. To
+// narrow a setting is to remove from its older value, such as a backup's, what the newer state no
+// longer publishes.
 func OfStreamSettings(store *streamconfig.Store) (kinds []Kind) {
 	for _, d := range store.Declarations() {
 		if !d.Rules.NeedsSummary() {
