@@ -97,7 +97,7 @@ func (q *Queue) queuedForm(ctx context.Context, c state.Command, r rule, user in
 	if detailed == nil {
 		return c, r, nil
 	}
-	// During an upgrade, step back to a version that the other nodes can at least decode in an entry.
+	// During an upgrade, step back to a version that older nodes tolerate inside an entry.
 	detailed = q.attachableForm(detailed)
 	// If some node cannot apply that version yet, queue the plain edit. The rule then carries the
 	// detailed version in r.newer, for newAddition.
