@@ -116,7 +116,7 @@ func (r *Relay) serveAlternate(node string, c net.Conn, br *bufio.Reader, w *wri
 	if snapshot == nil || snd.send(&live.Event{Seed: snapshot}) == nil {
 		snd.pump()
 	}
-	return mainStream.Alternate(rendition) != nil
+	return mainStream.Alternate(rendition) != nil // after false, the caller sends notFoundFrame
 }
 
 // alternateFollower receives a stream's alternates from one source node.
@@ -126,7 +126,7 @@ type alternateFollower struct {
 	ctx      context.Context
 	tasks    *sync.WaitGroup
 	active   sync.Map // set of the media.RenditionIDs being followed
-	diverged sync.Map // set of those whose next attempt needs a snapshot
+	diverged sync.Map // set of those whose copy here no longer matches the source's, and needs a snapshot
 }
 
 // start follows the alternates that are not being followed yet. After a failure, the source's next

@@ -11,10 +11,10 @@ import (
 )
 
 // This file is the receiving side of a safety delay, which lets viewers keep watching while the
-// ingest node's uplink is down. The ingest node (the origin) keeps a backlog: a log of entries,
-// each of which holds media or the broadcast's condition (such as its title and privacy). This node
-// reads the backlog into a playout, which plays each entry once the delay has passed. The reserve
-// is the duration of the media that has arrived but has not been played yet.
+// ingest node's uplink is down. The ingest node, to which the encoder sends, keeps a backlog: a log
+// of entries. Most entries hold media. Condition entries, which are added at intervals, hold the
+// broadcast's state, such as its privacy. This node reads the backlog into a playout, which plays
+// each entry once the delay has passed.
 
 // Playout describes a stream that this node delays. It returns false for any other stream.
 func (r *Relay) Playout(id media.LiveID) (live.Playout, bool) {
@@ -42,8 +42,10 @@ func (r *Relay) playout(id media.LiveID) *playout {
 	return nil
 }
 
-// delayOrigin is like Delays.Origin, but returns "" for a stream without a delay.
-func (f *followedStream) delayOrigin(source string) (node string, known bool) {
+// backlogSupplier returns the ingest node if this node must read the stream from that node's
+// backlog, instead of relaying it from source without a delay. Otherwise it returns "". known is
+// false while this node cannot tell which applies.
+func (f *followedStream) backlogSupplier(source string) (node string, known bool) {
 	if f.relay.Delays == nil || f.relay.Delays.Setting(f.id) == 0 {
 		return "", true
 	}
@@ -52,29 +54,31 @@ func (f *followedStream) delayOrigin(source string) (node string, known bool) {
 
 // needsDelay reports whether an undelayed connection to source must give way to a delayed one.
 func (f *followedStream) needsDelay(source string) bool {
-	origin, _ := f.delayOrigin(source)
-	return origin != ""
+	ingestNode, _ := f.backlogSupplier(source)
+	return ingestNode != ""
 }
 
 // relayWithDelay is like relayFrom, but applies the stream's safety delay if it has one here.
+// source is the node that would supply the stream without a delay: either the ingest node or a node
+// that relays it. A backlog always comes directly from the ingest node.
 func (f *followedStream) relayWithDelay(source string) (received bool, err error) {
-	origin, known := f.delayOrigin(source)
-	configured := origin != "" || !known
-	if origin == "" && f.playout != nil {
-		origin = f.playout.origin // a broadcast keeps the delay with which it began
+	ingestNode, known := f.backlogSupplier(source)
+	mayNeedDelay := ingestNode != "" || !known
+	if ingestNode == "" && f.playout != nil {
+		ingestNode = f.playout.ingestNode // a broadcast keeps the delay with which it began
 	}
-	err = errNotFound // the result if there is no ingest node to ask for a backlog
-	if origin != "" {
-		received, err = f.relayBacklog(origin, source)
+	// From here on, errNotFound means that there is no backlog: either there is no node to ask for
+	// one, or the ingest node has replied that it has none.
+	err = errNotFound
+	if ingestNode != "" {
+		received, err = f.relayBacklog(ingestNode, source)
 	}
-	// Keep the delay if the stream is or may be configured for one, if a backlog has just been
-	// received, or if the playout can continue. The playout continues while it has a reserve, or
-	// while the source is still its ingest node and has not denied having a backlog. Otherwise
-	// relay without a delay.
-	unreachable := origin == source && !errors.Is(err, errNotFound)
-	keepsPlaying := f.playout != nil && (f.playout.status().Reserve > 0 || unreachable)
-	if configured || received || keepsPlaying {
-		return received, err
+	// After any other error, such as an outage, the ingest node may still have its backlog.
+	sourceMayHaveBacklog := ingestNode == source && !errors.Is(err, errNotFound)
+	// Reserve is the duration of the media that has arrived but has not been played yet.
+	playoutCanContinue := f.playout != nil && (f.playout.status().Reserve > 0 || sourceMayHaveBacklog)
+	if mayNeedDelay || received || playoutCanContinue {
+		return received, err // keep the delay; followedStream.run tries again
 	}
 	f.setPlayout(nil)
 	return f.relayFrom(source)
@@ -99,10 +103,11 @@ func (f *followedStream) setPlayout(p *playout) {
 // that was broadcast for a smaller audience than the stream has now (see Delays.Withholds).
 func (f *followedStream) play(p *playout, e *live.BacklogEntry) {
 	r := f.relay
-	// The broadcast's privacy is recorded only at intervals, so check the records on both sides of e.
-	before, after := p.surroundingNotes()
+	// The privacy may have changed at any time between two condition entries, so check both the one
+	// before e and the one after it. A condition's Notes hold the privacy.
+	notesBefore, notesAfter := p.surroundingNotes()
 	isMedia := e.Condition == nil
-	if isMedia && (r.Delays.Withholds(f.id, before) || r.Delays.Withholds(f.id, after)) {
+	if isMedia && (r.Delays.Withholds(f.id, notesBefore) || r.Delays.Withholds(f.id, notesAfter)) {
 		return
 	}
 	r.mu.Lock()
@@ -122,15 +127,16 @@ func (f *followedStream) play(p *playout, e *live.BacklogEntry) {
 	}
 }
 
-// relayBacklog reads the ingest node's backlog until the connection ends.
-func (f *followedStream) relayBacklog(origin, source string) (received bool, err error) {
+// relayBacklog reads the ingest node's backlog until the connection ends. It reports whether the
+// transfer began. source is needed only to notice when the stream's route changes.
+func (f *followedStream) relayBacklog(ingestNode, source string) (received bool, err error) {
 	ctx, cancel := context.WithCancel(f.relay.stopping)
 	defer cancel()
 	h := backlogHeader{live: f.id}
 	if f.playout != nil {
 		h = f.playout.position
 	}
-	conn, err := f.relay.dial(ctx, origin, backlogFrame, h.append)
+	conn, err := f.relay.dial(ctx, ingestNode, backlogFrame, h.append)
 	if err != nil {
 		return false, err
 	}
@@ -146,7 +152,8 @@ func (f *followedStream) relayBacklog(origin, source string) (received bool, err
 	if h, err = readBacklogHeader(body); err != nil {
 		return false, err
 	}
-	if err := f.relay.catchUp(ctx, origin); err != nil {
+	// Apply the ingest node's changes to the cluster's state before using its media (see Barrier).
+	if err := f.relay.catchUp(ctx, ingestNode); err != nil {
 		return false, err
 	}
 	p := f.playout
@@ -154,8 +161,8 @@ func (f *followedStream) relayBacklog(origin, source string) (received bool, err
 		p = newPlayout(f.id, h.delay)
 		f.setPlayout(p)
 	}
-	p.resume(origin, h)
-	f.setUpstream(origin, []string{origin})
+	p.resume(ingestNode, h)
+	f.setUpstream(ingestNode, []string{ingestNode})
 	f.ensureStream() // sets f.stream, so that removing f also drops the stream from the hub
 	f.relay.tasks.Go(func() { f.cancelWhenUnwanted(ctx, cancel, source) })
 	return true, f.receiveEntries(ctx, conn, p)
@@ -182,11 +189,11 @@ func (f *followedStream) receiveEntries(ctx context.Context, conn *upstreamConn,
 			return err
 		}
 		if err := conn.acknowledge(); err != nil {
-			return fmt.Errorf("write to node %s: %w", p.origin, err)
+			return fmt.Errorf("write to node %s: %w", p.ingestNode, err)
 		}
 		kind, body, err := conn.read()
 		if err != nil {
-			return fmt.Errorf("read from node %s: %w", p.origin, err)
+			return fmt.Errorf("read from node %s: %w", p.ingestNode, err)
 		}
 		if kind == heartbeatFrame {
 			// A heartbeat can list segments that must not be recorded. markChunk below marks their

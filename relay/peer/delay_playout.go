@@ -11,7 +11,7 @@ import (
 )
 
 // A stream with a safety delay is played later than it arrives, so that viewers can keep watching
-// while the ingest node is unreachable. The ingest node (the origin) sends a backlog, which is a
+// while the ingest node is unreachable. The ingest node sends a backlog, which is a
 // log of entries with media or with the broadcast's condition. An entry's At field is its time on
 // the backlog's own clock, and the entry is due one delay after that time.
 
@@ -26,9 +26,9 @@ type playout struct {
 	stop     context.CancelFunc
 
 	// Owned by the followedStream's goroutine.
-	origin      string
-	position    backlogHeader
-	clockStart  time.Time // local time at which the backlog's clock started; zero if unknown
+	ingestNode  string
+	position    backlogHeader // the backlog that is being read, its next entry and its delay
+	clockStart  time.Time     // local time at which the backlog's clock started; zero if unknown
 	lastArrival time.Time
 
 	mu          sync.Mutex
@@ -50,12 +50,12 @@ func newPlayout(id media.LiveID, delay time.Duration) *playout {
 	return &playout{received: live.NewHub(cfg).Open(id, media.Position{}), wake: make(chan struct{}, 1), state: live.Playout{Delay: delay}}
 }
 
-// resume continues with the backlog that a source has offered.
-func (p *playout) resume(origin string, h backlogHeader) {
+// resume continues with the backlog that the ingest node has offered.
+func (p *playout) resume(ingestNode string, h backlogHeader) {
 	if h.backlog != p.position.backlog {
 		p.clockStart = time.Time{} // another backlog has another clock, so add must estimate it anew
 	}
-	p.origin, p.position = origin, h
+	p.ingestNode, p.position = ingestNode, h
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	p.state.Delay = h.delay
@@ -93,7 +93,7 @@ func (p *playout) add(e live.BacklogEntry, age time.Duration, size int) {
 	}
 }
 
-// index applies an entry to p.received.
+// index applies an entry to p.received, which lists the media that has arrived.
 func (p *playout) index(e live.BacklogEntry) {
 	if e.Rendition != media.Main {
 		return
@@ -142,8 +142,9 @@ func (p *playout) run(ctx context.Context, play func(*live.BacklogEntry)) {
 	}
 }
 
-// surroundingNotes returns the broadcast's notes (its title, privacy and break status) as recorded
-// before and after the entry that is being played. Either is zero if the broadcast has none there.
+// surroundingNotes returns the notes (title, privacy and break status) of the last condition entry
+// that was played and of the next one in the queue. Either is zero if there is no such entry. The
+// first is also zero if its broadcast has ended.
 func (p *playout) surroundingNotes() (before, after live.Notes) {
 	p.mu.Lock()
 	defer p.mu.Unlock()

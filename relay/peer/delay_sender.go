@@ -36,8 +36,8 @@ type backlogSender struct {
 }
 
 type sentEntry struct {
-	end uint64 // the connection's byte count after it
-	at  time.Duration
+	end uint64        // the connection's byte count after it
+	at  time.Duration // the entry's time on the backlog's clock
 }
 
 type recordedSegment struct {
@@ -118,7 +118,7 @@ func (snd *backlogSender) send(ctx context.Context, e *live.BacklogEntry) error 
 		event := live.Event{
 			Chunk:   snd.withData(ctx, e.Rendition, e.Chunk),
 			IsVideo: e.IsVideo,
-			At:      time.Now().Add(e.At - snd.backlog.Now()),
+			At:      time.Now().Add(e.At - snd.backlog.Now()), // from the backlog's clock to local time
 		}
 		e.Chunk = snd.relay.admit(snd.flow, e.Rendition, &event)
 		snd.relay.metrics.sent.Add(float64(len(e.Chunk.Data)))

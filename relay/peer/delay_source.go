@@ -14,19 +14,22 @@ import (
 )
 
 const (
-	// conditionInterval is the interval at which a backlog records its broadcast's condition.
+	// conditionInterval is the interval at which a backlog records its broadcast's condition:
+	// whether it is running, and its notes (title, privacy and break status).
 	conditionInterval = 500 * time.Millisecond
 	// backlogPollInterval is how long a sender that has caught up waits for more entries.
 	backlogPollInterval = 50 * time.Millisecond
 )
 
 // Delays describes the streams that have a safety delay. The ingest node keeps a live.Backlog of such
-// a stream. A node outside the venue reads it in order, and plays each entry once the delay has passed.
+// a stream. The backlog is a log of entries. A node outside the venue (the ingest node's site) reads
+// it in order, and plays each entry once the delay has passed.
 type Delays interface {
 	// Setting returns a stream's delay, or 0. It must answer from memory.
 	Setting(media.LiveID) time.Duration
 	// Origin returns the ingest node if this node must delay what it would get from the given source,
-	// and otherwise "". It returns false while that is unknown.
+	// and otherwise "". The source is the node that would supply the stream without a delay. known is
+	// false while the answer is unknown.
 	Origin(id media.LiveID, source string) (node string, known bool)
 	// Describe returns a local broadcast's notes, and whether its recording covers the delay.
 	Describe(context.Context, media.LiveID) (notes live.Notes, recorded bool)
@@ -45,7 +48,7 @@ type servedBacklog struct {
 	ctx      context.Context // ends when the backlog is discarded
 	cancel   context.CancelFunc
 	followed atomic.Bool  // another node has requested it
-	ackedAt  atomic.Int64 // time of the last acknowledged entry
+	ackedAt  atomic.Int64 // the last acknowledged entry's time on the backlog's clock (see Now)
 }
 
 // StartDelay starts the backlog of a stream that has a safety delay. It keeps the existing backlog
@@ -64,8 +67,8 @@ func (r *Relay) StartDelay(id media.LiveID) {
 	if old := r.backlogs[id]; old != nil {
 		// A follower may still lack the end of the previous broadcast. If the delay is unchanged, the
 		// new broadcast then continues in the old backlog, so that the follower gets that end.
-		followsEnding := old.Delay == delay && old.HasPendingMedia()
-		if old.Stream == s && (!s.Info().Ended || followsEnding) {
+		mustDeliverOldEnd := old.Delay == delay && old.HasPendingMedia()
+		if old.Stream == s && (!s.Info().Ended || mustDeliverOldEnd) {
 			return
 		}
 		r.discardBacklog(old)

@@ -23,7 +23,7 @@ const (
 
 // Kinds of entry.
 const (
-	droppedEntry byte = iota
+	droppedEntry byte = iota // has none of the other kinds' content, and so no further fields
 	checkpointEntry
 	initEntry
 	chunkEntry
@@ -55,7 +55,8 @@ func readBacklogHeader(b []byte) (backlogHeader, error) {
 	return h, r.end("backlog header")
 }
 
-// entry writes an entry, together with the current time on the backlog's clock.
+// entry writes an entry, together with its age. now is the current time on the backlog's clock,
+// the clock that e.At uses too.
 func (w *writer) entry(e *live.BacklogEntry, now time.Duration) error {
 	var payload []byte
 	if e.Chunk != nil {

@@ -23,21 +23,21 @@ import (
 type followedStream struct {
 	relay      *Relay
 	id         media.LiveID
-	ready      chan struct{} // closed once the stream has a part
-	readyOnce  sync.Once     // closes ready
-	done       chan struct{}
+	ready      chan struct{}      // closed once the stream has a part
+	readyOnce  sync.Once          // closes ready
+	done       chan struct{}      // closed when run returns
 	fetchSlots *prioritySemaphore // limits concurrent fetches
 
 	// Guarded by the relay's lock.
 	lastUsed          time.Time
-	held              bool     // set by Relay.Hold
-	followers         []string // nodes that follow the stream through this one
-	isIngest          bool     // this node is the ingest node
-	supplied          bool     // another node has supplied the stream since isIngest was last true
-	source            string   // current or attempted upstream node
-	hops              []string // nodes that the stream passes through; nil while disconnected
-	waiting           []string // nodes waiting for the stream to arrive here
-	faultsByRendition map[media.RenditionID]parentFaults
+	held              bool                               // set by Relay.Hold
+	followers         []string                           // nodes that follow the stream through this one
+	isIngest          bool                               // this node is the ingest node
+	supplied          bool                               // another node has supplied the stream since isIngest was last true
+	source            string                             // current or attempted upstream node
+	hops              []string                           // nodes that the stream passes through; nil while disconnected
+	waiting           []string                           // nodes waiting for the stream to arrive here
+	faultsByRendition map[media.RenditionID]parentFaults // see allowFault
 
 	// playout is nil without a safety delay. Only the run goroutine sets it, under the relay's lock.
 	playout *playout
@@ -232,6 +232,7 @@ func (f *followedStream) setUpstream(source string, hops []string) {
 // until the preferred node has the stream. A change to the relay tree thus does not interrupt
 // playback.
 func (f *followedStream) watchSource(ctx context.Context, cancel context.CancelCauseFunc, source string) {
+	// source is the node in use, while Relay.Source returns the preferred node.
 	lastPreferred, _ := f.relay.Source(f.id)
 	lastProbe := time.Now()
 	for range retry.Every(ctx, sourceCheckInterval) {
@@ -240,11 +241,12 @@ func (f *followedStream) watchSource(ctx context.Context, cancel context.CancelC
 		case ok && preferred == f.relay.Self:
 			cancel(errIsIngest)
 		case f.isIdle(), f.needsDelay(source):
-			cancel(errMoved)
+			cancel(errMoved) // run then removes the idle stream, or reconnects with the safety delay
 		case !ok || preferred == source: // there is no better source
 		case preferred != lastPreferred && !f.isCandidate(source): // the source is not even a fallback now
 			cancel(errMoved)
 		case preferred != lastPreferred || time.Since(lastProbe) > preferredProbeInterval:
+			// The source is only a fallback. Switch as soon as the preferred node has the stream.
 			lastPreferred, lastProbe = preferred, time.Now()
 			if f.canSupply(ctx, preferred) {
 				cancel(errMoved)

@@ -52,7 +52,8 @@ func (g *guest) mayFollow(id media.LiveID) bool {
 	return g == nil || g.gate.Admit(id, "") == relay.Open
 }
 
-// mayWatch reports whether the stream's current broadcast may be sent.
+// mayWatch is like mayFollow, but also requires that the gate admits some of the stream's current
+// media. A public stream may still hold media from an earlier, private broadcast.
 func (g *guest) mayWatch(s *live.Stream) bool {
 	return g == nil || g.mayFollow(s.ID()) && relay.AdmittedWindow(g.gate, s, media.Main) != nil
 }
@@ -66,11 +67,11 @@ func (g *guest) mayFetch(s *live.Stream, req *partsRequest) bool {
 	return w != nil && w.Segment(req.segment) != nil && g.mayHaveEpoch(req.live, req.epoch, w.Ended)
 }
 
-// mayHaveEpoch reports whether the guest may receive media from the given epoch of a stream. g must
-// not be nil.
+// mayHaveEpoch reports whether the guest may receive media from the given epoch (encoder connection)
+// of a stream. ended is whether the broadcast has ended. g must not be nil.
 func (g *guest) mayHaveEpoch(id media.LiveID, epoch media.Epoch, ended bool) bool {
-	epochs, ok := g.gate.(relay.WindowGate)
-	return g.mayFollow(id) && (!ok || epochs.AdmitEpoch(id, epoch, ended))
+	epochGate, checksEpochs := g.gate.(relay.WindowGate)
+	return g.mayFollow(id) && (!checksEpochs || epochGate.AdmitEpoch(id, epoch, ended))
 }
 
 // mayReceive reports whether an event may be sent to the guest. It is checked for every event, so
@@ -82,13 +83,13 @@ func (g *guest) mayReceive(id media.LiveID, e *live.Event) bool {
 	epoch, ended := e.Epoch, false
 	switch {
 	case e.Chunk != nil:
-		if first, _ := relay.FirstSegment(g.gate, id); e.Chunk.Segment < first {
+		if firstAllowed, _ := relay.FirstSegment(g.gate, id); e.Chunk.Segment < firstAllowed {
 			return false
 		}
 		epoch = e.Chunk.Epoch
 	case e.Init != nil:
 		epoch = e.Init.Epoch
-	case e.Seed != nil:
+	case e.Seed != nil: // a snapshot of the whole stream
 		epoch, ended = e.Seed.Epoch, e.Seed.Ended
 	}
 	return g.mayHaveEpoch(id, epoch, ended)
@@ -109,7 +110,7 @@ func (g *guest) restrict(id string, req *streamRequest) {
 // the gate hides the stream's earlier segments, because the requested position might lie in them.
 func (g *guest) resumeFrom(id media.LiveID, from *cursor) *cursor {
 	if g != nil {
-		if first, _ := relay.FirstSegment(g.gate, id); first > 0 {
+		if firstAllowed, _ := relay.FirstSegment(g.gate, id); firstAllowed > 0 {
 			return nil
 		}
 	}

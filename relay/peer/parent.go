@@ -138,7 +138,7 @@ func (d *digestResolver) readSource(conn *upstreamConn) {
 	for {
 		kind, body, err := conn.read()
 		// Whether this follower has children is looked up again only on heartbeats.
-		hasChildren := state.requestedPrompt
+		hasChildren := state.hadChildren
 		if kind == heartbeatFrame {
 			parent, _ := d.parents.Parent(d.live)
 			hasChildren = parent.Forwarded
@@ -160,19 +160,19 @@ func (d *digestResolver) readSource(conn *upstreamConn) {
 // sourceState records what readSource has sent to the source.
 type sourceState struct {
 	digestsRequested bool
-	// requestedPrompt is true if the last request asked for digests without batching, which a
-	// follower with children needs.
-	requestedPrompt bool
-	ackedBytes      uint64
+	// hadChildren is whether this follower had children at its last request for digests. If so, it
+	// asked for them without batching.
+	hadChildren bool
+	ackedBytes  uint64
 }
 
 // reply sends the source a request for digests or an acknowledgement, if one is due after a frame.
 func (d *digestResolver) reply(conn *upstreamConn, state *sourceState, hasChildren bool) error {
 	// Once the parent has passed its trial, ask the source for digests. Ask again whenever this
 	// follower gains or loses children, because that decides whether digests may be batched.
-	needsRequest := !state.digestsRequested || hasChildren != state.requestedPrompt
+	needsRequest := !state.digestsRequested || hasChildren != state.hadChildren
 	if needsRequest && d.feed.Load().isProven() {
-		state.digestsRequested, state.requestedPrompt = true, hasChildren
+		state.digestsRequested, state.hadChildren = true, hasChildren
 		conn.ackedAt = time.Time{} // makes the acknowledgement below due, so that it flushes
 		var request []byte
 		if hasChildren {

@@ -105,7 +105,7 @@ func (p *parentFeed) add(kind byte, body []byte) error {
 		return errParentFlood
 	}
 	if kind != chunkFrame {
-		return p.err
+		return p.err // not nil if the parent has already failed, for example in its trial
 	}
 	p.chunks = append(p.chunks, unverifiedChunk{sum, body})
 	if i := slices.IndexFunc(p.pending, func(c pendingChunk) bool { return c.sum == sum }); i >= 0 {
@@ -199,7 +199,7 @@ func (p *parentFeed) take(sum digest) ([]byte, error) {
 	if body := p.remove(sum); body != nil {
 		return body, nil
 	}
-	if len(p.chunks) > 0 { // a proven parent's next chunk must be this one
+	if len(p.chunks) > 0 { // chunks arrive in order, so the parent has sent another one in its place
 		return nil, errParentWrong
 	}
 	return nil, p.err

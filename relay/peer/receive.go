@@ -197,11 +197,12 @@ func (f *followedStream) relayFrom(source string) (received bool, err error) {
 	wg.Go(func() { f.watchSource(ctx, cancel, source) })
 	hops, err := conn.awaitRoute(f.relay.Self)
 	if err == nil {
+		// Apply the source's changes to the cluster's state before using its media (see Barrier).
 		err = f.relay.catchUp(ctx, source)
 	}
 	if err == nil {
 		f.setUpstream(source, hops)
-		wg.Go(func() { f.backfill(ctx) })
+		wg.Go(func() { f.backfill(ctx) })                       // fetches older media if this node is the stream's standby
 		parentRequest := &streamRequest{live: f.id, path: path} // no position: start at the live edge
 		stopParents := f.useParents(ctx, conn, media.Main, liveFrame, parentRequest.append)
 		defer stopParents()
@@ -262,8 +263,8 @@ func (f *followedStream) receiveFrames(
 	}
 }
 
-// superseded reports whether the network now has a better carrier to the same node. A follower then
-// reconnects, and resumes at the first chunk that it lacks.
+// superseded reports whether the network now has a better kind of connection to the same node. A
+// follower then reconnects, and resumes at the first chunk that it lacks.
 func (c *upstreamConn) superseded() bool {
 	s, ok := c.Conn.(carrier.Supersedable)
 	return ok && s.Superseded()
@@ -272,7 +273,7 @@ func (c *upstreamConn) superseded() bool {
 // acknowledge tells the source how many bytes have arrived, if an acknowledgement is due.
 func (c *upstreamConn) acknowledge() error {
 	if c.resolver != nil {
-		return nil
+		return nil // the resolver sends the acknowledgements
 	}
 	return c.sendAck()
 }
@@ -299,10 +300,10 @@ func (c *upstreamConn) sendAck() error {
 // feeder applies frames to a followed stream.
 type feeder struct {
 	*followedStream
-	epoch      media.Epoch // epoch of the incoming chunks
-	hasEpoch   bool        // epoch is set, by an init, a snapshot or the resume position
-	groups     []byte      // encoded groups of the next snapshot
-	unrecorded unrecordedList
+	epoch      media.Epoch    // epoch of the incoming chunks
+	hasEpoch   bool           // epoch is set, by an init, a snapshot or the resume position
+	groups     []byte         // encoded groups of the next snapshot
+	unrecorded unrecordedList // segments that may be played live but must not be recorded
 }
 
 // applyHeartbeat keeps what the body of a heartbeat says about the following frames.

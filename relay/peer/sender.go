@@ -24,9 +24,9 @@ import (
 // sender sends a stream to one follower.
 type sender struct {
 	relay        *Relay
-	followed     *followedStream
-	node         string
-	guest        *guest
+	followed     *followedStream // nil when sending an alternate (a lower quality)
+	node         string          // the follower
+	guest        *guest          // restricts a volunteer's relay; nil for a cluster member
 	conn         net.Conn
 	w            *writer
 	stream       *live.Stream
@@ -81,18 +81,18 @@ func (snd *sender) sendRoute(hops []string) error {
 func (snd *sender) pump() {
 	tick := time.NewTimer(heartbeatInterval)
 	defer tick.Stop()
-	// prompting is true while a heartbeat has been moved forward. promptedAt is the number of bytes
-	// that had been sent when that last happened.
-	prompting, promptedAt := false, uint64(0)
+	// heartbeatIsEarly is true while the next heartbeat has been moved forward. sentAtEarlyHeartbeat is
+	// the number of bytes that had been sent when that last happened.
+	heartbeatIsEarly, sentAtEarlyHeartbeat := false, uint64(0)
 	for {
 		blocked, err := snd.drain()
 		if err != nil {
 			return
 		}
 		// A follower acknowledges only when a frame arrives, so a blocked sender moves its next
-		// heartbeat forward to get an acknowledgement sooner.
-		if blocked && !prompting && snd.w.sentBytes-promptedAt > uplink.MinWindow {
-			prompting, promptedAt = true, snd.w.sentBytes
+		// heartbeat forward to get an acknowledgement sooner. It does so at most once per MinWindow bytes.
+		if blocked && !heartbeatIsEarly && snd.w.sentBytes-sentAtEarlyHeartbeat > uplink.MinWindow {
+			heartbeatIsEarly, sentAtEarlyHeartbeat = true, snd.w.sentBytes
 			tick.Reset(ackInterval)
 		}
 		select {
@@ -104,7 +104,7 @@ func (snd *sender) pump() {
 			return
 		case <-tick.C:
 			tick.Reset(heartbeatInterval)
-			prompting = false
+			heartbeatIsEarly = false
 			if !snd.keepAlive() {
 				return
 			}
@@ -194,7 +194,7 @@ func (snd *sender) keepAlive() bool {
 }
 
 // send writes one stream event to the buffer. It fails if the follower is not allowed to receive
-// the event or is too old to parse its codecs.
+// the event or runs a release that cannot parse its codecs.
 func (snd *sender) send(e *live.Event) error {
 	sendEpoch := func(kind byte, epoch media.Epoch) error {
 		return snd.w.frame(kind, func(b []byte) []byte { return appendEpoch(b, epoch) }, nil)
@@ -218,7 +218,7 @@ func (snd *sender) send(e *live.Event) error {
 		return snd.w.chunk(e.Chunk)
 	case e.Init != nil:
 		return snd.w.frame(initFrame, func(b []byte) []byte { return appendInit(b, e.Init) }, nil)
-	case e.Seed != nil:
+	case e.Seed != nil: // a snapshot of the whole stream
 		return snd.w.snapshot(e.Seed)
 	case e.Ended:
 		return sendEpoch(endFrame, e.Epoch)

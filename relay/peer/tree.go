@@ -47,6 +47,7 @@ func newGraph(live media.LiveID, owner string, all []nodes.Vertex) (g graph) {
 	byID := map[string]nodes.Vertex{}
 	var others []string
 	for _, v := range all {
+		// Connectivity is a node's report of its links. A node without one counts as unreachable.
 		byID[v.ID] = v
 		if v.ID != owner && (v.Connectivity != nil || graph(all).isBehindNAT(v.ID)) {
 			others = append(others, v.ID)
@@ -74,8 +75,9 @@ func (g graph) parent(self, standby string) (string, bool) {
 	return g[parent].ID, true
 }
 
-// members describes the nodes to the planner. The argument is the ID of the stream's standby node,
-// which the planner places before the other nodes.
+// members describes the nodes to the planner. Slots is how many copies of the stream a node can send
+// outside its LAN, and Spare is how many more it accepts if no node has a free slot. The planner
+// places the stream's standby node before the other nodes.
 func (g graph) members(standby string) []fanout.Member {
 	var bitRate int64
 	if g[0].Connectivity != nil {
@@ -88,6 +90,7 @@ func (g graph) members(standby string) []fanout.Member {
 	for i, v := range g {
 		m := fanout.Member{Network: v.Site, Spare: fanout.MaxChildren, Early: v.ID == standby}
 		if behindNAT[i] {
+			// A node behind NAT gets no slots.
 			m.Network = cmp.Or(v.Site, g.privateNetwork(i, behindNAT))
 		} else if v.Connectivity != nil && (i == 0 || !v.Draining) {
 			// A draining node gets no slots, unless it is the ingest node (index 0).

@@ -72,7 +72,7 @@ func appendRendition(b []byte, rendition *live.RenditionSnapshot, initIndex func
 	b = binary.AppendUvarint(b, uint64(len(rendition.Pending)))
 	for _, c := range rendition.Pending {
 		b = appendChunk(b, c)
-		if c.RemoteSize == 0 {
+		if c.RemoteSize == 0 { // the chunk's bytes are on this node
 			b = appendBytes(b, c.Data)
 		}
 	}
@@ -165,6 +165,7 @@ func (r *reader) renditionSnapshot(snap *live.Snapshot, inits []*media.Init) liv
 		Bytes:         int64(r.number(math.MaxInt64)),
 		Listening:     r.duration(maxTime),
 	}
+	// Fed means that the stream's current init includes the rendition, so there must be such an init.
 	if rendition.Fed && snap.Init == nil {
 		r.fail()
 	}
@@ -194,7 +195,7 @@ func (r *reader) renditionSnapshot(snap *live.Snapshot, inits []*media.Init) liv
 	}
 	for range pendingCount {
 		c := r.chunk(snap.Live, snap.Epoch)
-		if c.RemoteSize == 0 {
+		if c.RemoteSize == 0 { // the sender had the chunk's bytes
 			c.Data = r.bytes(maxMediaFrame)
 		}
 		if c.Size() == 0 || r.failed {

@@ -154,7 +154,7 @@ const (
 	flagIndependent = 1 << iota
 	flagEndsPart
 	flagEndsSegment
-	flagNoData // the chunk's size is sent instead of its bytes
+	flagNoData // the chunk's size (RemoteSize) is sent instead of its bytes
 )
 
 // appendChunk appends a chunk's metadata, except for the stream ID and epoch, which the receiver
