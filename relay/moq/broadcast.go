@@ -218,19 +218,19 @@ func (b *broadcast) addMedia(ctx context.Context, t *track, backlog time.Duratio
 	sub := b.subscribe(t.key.rendition, backlog)
 	defer sub.Close()
 	var (
-		source         *media.Track
+		source         *media.Track // the stream's track whose chunks t carries
 		inGroup        bool
 		groupStart     time.Duration
-		previousMicros int64 // timestamp of the group's previous frame, in microseconds
-		offset         time.Duration
-		onTimeline     = true // false while the timeline does not cover an alternate's position
+		previousMicros int64         // timestamp of the group's previous frame, in microseconds
+		offset         time.Duration // what the timeline adds to the chunks' timestamps
+		onTimeline     = true        // false while the timeline does not cover an alternate's position
 	)
 	for {
 		item, err := sub.Next(ctx)
 		if err != nil {
 			return // broadcast.watch ends the sessions
 		}
-		if item.Restart {
+		if item.Restart { // the first chunk, or the first after a gap or a new encoder configuration
 			source = item.Init.TrackOf(t.key.rendition, t.key.kind)
 			if source == nil || trackName(source, t.key.rendition) != t.key.name {
 				return
@@ -255,6 +255,7 @@ func (b *broadcast) addMedia(ctx context.Context, t *track, backlog time.Duratio
 			offset = b.timeline.place(item)
 		}
 		timestamp := (c.Start() + offset).Microseconds()
+		// A frame's header holds the difference from the previous timestamp, or from 0 in a new group.
 		f := newFrame(timestamp-previousMicros, shifted(c, offset))
 		f.startsGroup, f.chunk, f.timestamp = startsGroup, c, timestamp
 		previousMicros = timestamp

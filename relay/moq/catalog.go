@@ -39,7 +39,7 @@ func isAlternate(id media.RenditionID) bool { return id != media.Main && id != m
 type listing struct {
 	trackKey
 	*media.Track
-	withheld bool
+	withheld bool // the video is not arriving, because a link on the way to this node is too slow
 }
 
 // listTracks returns the main rendition's tracks, and the video of the alternates.
@@ -53,7 +53,7 @@ func listTracks(stream *live.Stream, init *media.Init) (all []listing) {
 			})
 		}
 	}
-	audioRendition := media.Main
+	audioRendition := media.Main // unless the stream has an audio-only rendition
 	for _, v := range stream.Variants(init) {
 		if v.ID == media.AudioOnly {
 			audioRendition = v.ID

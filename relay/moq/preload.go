@@ -27,7 +27,8 @@ const (
 	preloadCatalog
 )
 
-// preloadBacklog is about what Shoal's player requests on a link that it does not know yet.
+// preloadBacklog is how much past media a preloaded subscription starts with. It is about what Shoal's
+// player requests on a link that it does not know yet.
 const preloadBacklog = time.Second
 
 // preloadCredit holds the flow-control limits that a client implicitly grants by sending
@@ -46,7 +47,7 @@ type preloaded struct {
 // preload starts to send the catalog and the main tracks. If it cannot, the viewer's requests are
 // answered as in any other session. It must return before the first request is served.
 func (s *session) preload(ctx context.Context) {
-	if s.admit() != nil {
+	if s.admit() != nil { // reserves the node's capacity for this viewer
 		return // the first request gets the same result
 	}
 	keys := map[uint64]trackKey{preloadCatalog: {name: catalogTrack, interval: s.interval}}

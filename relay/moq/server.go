@@ -197,17 +197,18 @@ func (s *Server) newSession(conn Conn, viewer relay.Request, transport string, q
 		metrics:      s.metrics[transport],
 		interval:     shortInterval,
 		wake:         make(chan struct{}, 1),
-		choosesStart: query.Has("start"),
+		choosesStart: query.Has("start"), // its subscriptions say where in the stream to begin
 	}
 	// With "advice", the player wants to be told if it should move to WebSocket. That needs a
 	// connection that reports its link statistics.
 	if _, ok := conn.(LinkReporter); ok && query.Has("advice") {
 		sess.link = &linkMonitor{sampledAt: time.Now()}
 	}
-	// Use longInterval only for players that size their buffer from the catalog's jitter field.
-	// Third-party players do. Shoal's player, identified by the heartbeat parameter, declares its
-	// support with the jitter parameter.
-	sess.readsJitter = !query.Has("heartbeat") || query.Has("jitter")
+	// The catalog's jitter field tells a player how long it may have to wait for a frame. Only a player
+	// that reads the field can be sent frames less often (longInterval). Third-party players read it,
+	// and Shoal's player does if it sends the jitter parameter.
+	isShoalPlayer := query.Has("heartbeat")
+	sess.readsJitter = !isShoalPlayer || query.Has("jitter")
 	return sess
 }
 

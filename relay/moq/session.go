@@ -63,7 +63,7 @@ type session struct {
 	conn     Conn
 	viewer   relay.Request
 	metrics  *metrics
-	interval time.Duration // shortInterval or longInterval
+	interval time.Duration // time between batches on a busy node: shortInterval or longInterval
 	wake     chan struct{}
 	// maxVideoBytes limits the bytes of video per batch. On a slow link the limit falls to the
 	// number of bytes that the link carries in shortInterval, so that audio does not wait behind
@@ -76,10 +76,10 @@ type session struct {
 	leave     func()     // undoes join
 
 	release      func()       // frees the session's connection slot
-	readsJitter  bool         // the player allows for longInterval
+	readsJitter  bool         // the player sizes its buffer from the catalog, so it can use longInterval
 	admit        func() error // reserves the node's capacity, once
 	choosesStart bool         // the viewer's subscriptions carry a startPoint
-	link         *linkMonitor // nil unless the viewer waits for advice
+	link         *linkMonitor // nil unless the player wants to be told when to move to WebSocket
 	wantsPreload bool         // see preloadKey
 	preloaded    []*preloaded // not modified after start
 
@@ -183,8 +183,8 @@ func (s *session) authorize() {
 func (s *session) checkAccess(f *frame) {
 	switch {
 	case f.chunk == nil:
-		// A catalog or state frame always needs a check, because broadcast.public is current only
-		// while media flows.
+		// A frame without a media chunk (the track list or the stream's state) always needs a check,
+		// because broadcast.public, the cached result below, is current only while media flows.
 		s.authorize()
 	// The access rules now hide this chunk's segment or encoder connection.
 	case !s.broadcast.admits(f.chunk):

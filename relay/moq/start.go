@@ -12,7 +12,8 @@ import (
 // maxBacklog is the most past media that a subscriber may request.
 const maxBacklog = 6 * time.Second
 
-// startPoint is where a subscriber wants to start. The zero value is the latest group.
+// startPoint is where a subscriber wants to start. The zero value is the latest group. A group is a
+// run of frames that begins with a keyframe.
 type startPoint struct {
 	// backlog is the least duration of past media, with which a player fills its buffer at once.
 	backlog time.Duration
@@ -27,7 +28,8 @@ func (s *session) startPoint(requested startPoint, key trackKey) startPoint {
 		return startPoint{}
 	}
 	if key.kind == media.Audio && requested.backlog > 0 && requested.from == 0 {
-		// Playback can begin at the video's first keyframe only if the audio reaches back to it.
+		// The video starts at a keyframe, which may be older than requested; stream.Backlog returns how
+		// old. The audio must reach back as far, plus a margin, within what a track keeps (retention).
 		requested.backlog = min(s.broadcast.stream.Backlog(requested.backlog)+shortInterval, retention)
 	}
 	return requested
@@ -39,8 +41,9 @@ func (t *track) start(p startPoint, admit func(*media.Chunk) bool) cursor {
 	t.mu.Lock()
 	frames, first := t.frames, t.firstNumber
 	t.mu.Unlock()
-	// A cursor skips ahead when its viewer lags. Setting since in the future prevents that while the
-	// backlog is being sent. The tolerance lets a player with a long buffer fall further behind.
+	// A cursor skips ahead when its viewer lags. The lag of buffered frames is measured from since, so
+	// a time in the future allows twice the backlog's duration for sending them. tolerance raises the
+	// permitted lag for a player with a long buffer.
 	c := cursor{next: first + uint64(len(frames)), since: time.Now().Add(2 * p.backlog), tolerance: p.backlog}
 	i, ok := p.find(frames, t.key.kind)
 	if !ok {
@@ -48,7 +51,7 @@ func (t *track) start(p startPoint, admit func(*media.Chunk) bool) cursor {
 	}
 	// No access check is needed if there is no frame to send yet, or if the frame is not media.
 	if i == len(frames) || frames[i].chunk == nil || admit(frames[i].chunk) {
-		c.next, c.opensGroup = first+uint64(i), true
+		c.next, c.opensGroup = first+uint64(i), true // that frame starts the viewer's first group
 	}
 	return c
 }
@@ -73,8 +76,9 @@ func (p startPoint) find(frames []*frame, kind media.Kind) (index int, ok bool) 
 			return i + 1, true
 		}
 	}
-	// Otherwise go back to the newest starting frame that gives the backlog, or settle for a later one
-	// if that is too old. Video can start only where a group starts, but audio can start at any frame.
+	// Otherwise search backwards for a starting frame that is at least p.backlog old. If that frame
+	// would be too old, keep the oldest one found so far. Video can start only where a group starts,
+	// but an audio backlog can start at any frame.
 	for i, f := range slices.Backward(frames) {
 		age := time.Duration(frames[len(frames)-1].timestamp-f.timestamp) * time.Microsecond
 		if ok && age > p.backlog+live.MaxExtraBacklog {

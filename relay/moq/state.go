@@ -30,7 +30,7 @@ const (
 	// maxStateFrames limits the frames with figures in one group, because a new subscriber receives
 	// the whole latest group.
 	maxStateFrames = 12
-	// mediaTimeout is how long the start of a stream is withheld while it has no media.
+	// mediaTimeout is how long viewers are not told that a stream has started while it has no media.
 	mediaTimeout = 5 * time.Second
 	// mediaPollInterval is how often that media is looked for.
 	mediaPollInterval = 25 * time.Millisecond
@@ -62,12 +62,12 @@ type stateFeed struct {
 
 	// Guarded by server.mu.
 	members  map[*session]int // the number of subscriptions
-	nextRead chan struct{}    // closed when a read that has not yet begun is in the track
+	nextRead chan struct{}    // closed when the next read of the state, not one in progress, has finished
 
 	// Owned by run.
 	sent        State
 	sentAt      time.Time
-	groupFrames int
+	groupFrames int // frames with figures in the current group
 }
 
 // joinState returns a stream's feed, starting it for the first subscriber. The caller must call
@@ -212,7 +212,7 @@ func (f *stateFeed) publish(state State) {
 		if changed || s.waiting.Load() {
 			s.notify()
 		} else {
-			// Figures are not worth a write of their own, so they go out with the next batch.
+			// Figures are not worth a write of their own, so they go out with the next batch of media.
 			s.broadcast.pacer.deferFrame(0) // 0 means that the frame is not audio
 		}
 	}

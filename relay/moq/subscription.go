@@ -8,8 +8,8 @@ import (
 	"shoal/internal/media"
 )
 
-// subscription sends one track to one viewer, a group at a time. Only the session's goroutine calls
-// its methods, except for abort.
+// subscription sends one track to one viewer, a group at a time. A group is a run of frames that
+// has its own unidirectional stream. Only the session's goroutine calls the methods, except for abort.
 type subscription struct {
 	session *session
 	request Stream // nil if the subscription was preloaded
@@ -46,14 +46,15 @@ func (s *subscription) send(w *writer) bool {
 	if s.ctx.Err() != nil {
 		return false
 	}
-	if batch.skipped {
+	if batch.skipped { // the viewer has fallen behind, so abandon the rest of the open group
 		s.session.metrics.skips.Inc()
 		s.resetGroup()
 	}
+	const endGroup = true
 	hasTimestamps := s.session.conn.Protocol() == lite05
 	for _, f := range batch.frames {
 		if f.startsGroup {
-			s.write(w, true) // ends the previous group
+			s.write(w, endGroup) // finishes the previous group
 			if s.openGroup(w) != nil {
 				return false
 			}
@@ -64,7 +65,7 @@ func (s *subscription) send(w *writer) bool {
 			w.buffers = append(w.buffers, f.shortHeader, f.data)
 		}
 		if f.endsGroup {
-			s.write(w, true) // ends this group
+			s.write(w, endGroup)
 		}
 	}
 	s.write(w, batch.isLast)
@@ -123,8 +124,8 @@ var writers = sync.Pool{New: func() any { return new(writer) }}
 // flushed.
 func (w *writer) writeTo(stream SendStream, fin bool) error {
 	defer w.discard()
-	if req, ok := stream.(queuer); ok {
-		n, err := req.Queue(w.buffers, fin)
+	if q, ok := stream.(queuer); ok {
+		n, err := q.Queue(w.buffers, fin)
 		w.sentBytes += n
 		return err
 	}

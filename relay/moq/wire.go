@@ -78,7 +78,8 @@ func readRequest(r quicvarint.Reader, protocol string) (req request, err error) 
 	case streamSubscribe:
 		req.id, req.path, req.track = d.number(), d.string(), d.string()
 		d.bytes(2) // priority, ordered
-		// Shoal's player uses these two fields for its backlog and for the timestamp at which it resumes.
+		// Shoal's player gives these two fields other meanings. maxLatency is how many milliseconds of
+		// past media it wants, and firstGroup is the timestamp at which it resumes.
 		maxLatency, firstGroup := min(d.number(), uint64(maxBacklog.Milliseconds())), d.number()
 		req.start = startPoint{backlog: time.Duration(maxLatency) * time.Millisecond, from: int64(firstGroup)}
 		d.number() // last group
@@ -153,7 +154,7 @@ func setupMessage() []byte {
 
 // announcement encodes the list of active broadcasts. Each suffix is a broadcast's name without the
 // requested prefix.
-func announcement(protocol string, origin uint64, suffixes ...string) (b []byte) {
+func announcement(protocol string, serverID uint64, suffixes ...string) (b []byte) {
 	const active = 1
 	// hops describes the servers that the broadcast has passed through. Version 03 sends only their
 	// count, and 04 the count and their IDs. Version 05 names this server once, in a leading message,
@@ -161,9 +162,9 @@ func announcement(protocol string, origin uint64, suffixes ...string) (b []byte)
 	hops := encodeVarints(1)
 	switch protocol {
 	case lite04:
-		hops = encodeVarints(1, origin)
+		hops = encodeVarints(1, serverID)
 	case lite05:
-		b, hops = lengthPrefixed(encodeVarints(origin, uint64(len(suffixes)))), encodeVarints(0)
+		b, hops = lengthPrefixed(encodeVarints(serverID, uint64(len(suffixes)))), encodeVarints(0)
 	}
 	for _, suffix := range suffixes {
 		b = append(b, lengthPrefixed(encodeVarints(active), lengthPrefixed([]byte(suffix)), hops)...)

@@ -9,7 +9,8 @@ import (
 	"github.com/gorilla/websocket"
 )
 
-// read processes the client's records until the connection fails.
+// read processes the client's records until the connection fails. A record is one WebSocket message,
+// and holds QUIC frames.
 func (c *Conn) read() error {
 	for {
 		kind, r, err := c.ws.NextReader()
@@ -45,9 +46,9 @@ func (c *Conn) receive(record []byte) (reply []byte, err error) {
 		switch f.kind {
 		case frameParameters:
 			err = c.setParameters(f.data)
-		case frameMaxData:
+		case frameMaxData: // raises the total bytes that this server may send
 			c.maxSent = max(c.maxSent, f.value)
-		case frameMaxStreamsUni:
+		case frameMaxStreamsUni: // raises the total unidirectional streams that this server may open
 			c.maxOpened = max(c.maxOpened, f.value)
 		case framePing:
 			reply = append(reply, encode(framePong, f.value)...)
@@ -58,7 +59,7 @@ func (c *Conn) receive(record []byte) (reply []byte, err error) {
 			// If openUpTo has failed, the stream does not exist, so its error is not overwritten.
 			if s := c.streams[f.stream]; s != nil {
 				err = s.receive(f)
-				reply = append(reply, s.retire()...)
+				reply = append(reply, s.retire()...) // nothing unless both sides of the stream have ended
 			}
 		}
 	}
@@ -92,6 +93,7 @@ func (c *Conn) openUpTo(id uint64) error {
 	if id&3 != clientBidi {
 		return nil
 	}
+	// c.accepted counts the streams that the client has opened so far, and c.maxAccepted is its limit.
 	if id>>2 >= c.maxAccepted {
 		return fmt.Errorf("%w: more than %d open streams", ErrProtocol, maxStreams)
 	}

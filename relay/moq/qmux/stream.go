@@ -15,8 +15,8 @@ type Stream struct {
 	id   uint64
 
 	// Guarded by conn.mu.
-	sentBytes, maxSent uint64
-	readBytes, maxRead uint64
+	sentBytes, maxSent uint64 // total sent, and the client's flow-control limit on that total
+	readBytes, maxRead uint64 // total returned by Read, and the limit granted to the client
 	unread             []byte
 	readErr            error  // set when no more data will arrive
 	stopped            bool   // the client wants no more data
@@ -80,7 +80,8 @@ func (s *Stream) isReady() bool {
 // no credit.
 func (s *Stream) Write(b []byte) (n int, err error) {
 	defer s.conn.Flush()
-	return s.Queue([][]byte{b}, false)
+	const fin = false
+	return s.Queue([][]byte{b}, fin)
 }
 
 // Queue is like Write, followed by Close if fin is set, but may leave the data for the connection's
@@ -112,7 +113,7 @@ func (s *Stream) Queue(buffers [][]byte, fin bool) (n int, err error) {
 				var head [32]byte
 				header := appendNumbers(head[:0], frameStream|flagOffset|flagLength, s.id, s.sentBytes, uint64(size))
 				c.enqueue(websocket.BinaryMessage, header, size)
-				buffers = c.queue.take(buffers, size)
+				buffers = c.queue.take(buffers, size) // queues size bytes as the payload, and returns the rest
 				c.sentBytes += uint64(size)
 				s.sentBytes += uint64(size)
 				n += size
