@@ -42,12 +42,12 @@ type swarm struct {
 
 	// The remaining fields are owned by the goroutine that calls run.
 	started    time.Time
-	feed       feed
-	fetcher    fetcher
-	deferred   deferredUpdate
+	feed       feed           // turns the stream's window (its recent segments) into updates for the peers
+	fetcher    fetcher        // answers Fetch requests within the swarm's share of the uplink
+	deferred   deferredUpdate // an update that announceToLeaves has yet to send to some peers
 	lastID     wire.PeerID
 	clients    map[wire.PeerID]*client
-	planners   map[string]*tree.Planner // by network
+	planners   map[string]*tree.Planner // by client.network; only peers of the same network are linked
 	savedBytes int64                    // bytes that peers got from each other in this rateInterval
 }
 
@@ -92,9 +92,9 @@ func (sw *swarm) run() {
 			sw.refresh()
 			sw.expireSlots()
 			sw.sendRoutes()
-			sw.reviewRelays()
-			sw.takeCensus()
-			sw.adjustRation()
+			sw.reviewRelays() // disconnects idle relays, and notes whether another is needed
+			sw.takeCensus()   // counts the viewers and relays
+			sw.adjustRation() // updates the swarm's share of the node's uplink
 		case <-measureTick:
 			sw.savedBitrate.Store(sw.savedBytes * 8 / int64(rateInterval/time.Second))
 			sw.savedBytes = 0
@@ -161,12 +161,13 @@ func (c *client) setRoute(route wire.Route) {
 
 // maxMoves returns how many peers may change to a better parent in one plan. A peer that moves has no
 // parent until the new link opens, so its subtree misses parts if the node's uplink delays the
-// signaling. Moves are limited only in the scope Asked, which is meant for a slow uplink.
+// signaling. Moves are limited only in the sharing scope Asked (viewers who have agreed to share),
+// which is meant for a slow uplink.
 func (sw *swarm) maxMoves() int {
 	switch {
 	case sw.scope != Asked:
 		return math.MaxInt
-	case sw.fetcher.wasShort():
+	case sw.fetcher.wasShort(): // the node's uplink has been too slow lately
 		return 0
 	}
 	return 1 + len(sw.clients)/peersPerMove
@@ -182,7 +183,7 @@ func (sw *swarm) join(c *client) {
 		sw.planners[c.network] = &tree.Planner{}
 	}
 	sw.planners[c.network].Join(c.id, c.exclusionKey)
-	sw.planners[c.network].SetNetwork(c.id, c.nearbyNetwork)
+	sw.planners[c.network].SetNetwork(c.id, c.nearbyNetwork) // within c.network, the peer prefers nearby parents
 	welcome := &wire.Welcome{ID: c.id, STUN: c.stunURI, Push: !c.isRelay, Fetch: !c.isRelay}
 	if c.isRelay {
 		c.lastUsedAt, welcome.MaxSlots = time.Now(), wire.MaxSwarmSlots

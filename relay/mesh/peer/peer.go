@@ -77,9 +77,9 @@ type message struct {
 // peer implements scheduler.Host. The goroutine that calls Run owns its state.
 type peer struct {
 	opts      Options
-	node      upstream
+	node      upstream     // the connection to the server
 	relay     RelayOptions // zero unless the peer is a relay
-	usedSlots int
+	usedSlots int          // children in the current route; a slot is room for one child in one tree
 	scheduler *scheduler.Scheduler
 	welcome   wire.Welcome
 	links     map[wire.PeerID]*link

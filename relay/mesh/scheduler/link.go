@@ -36,13 +36,13 @@ type link struct {
 type transfer struct {
 	seq          uint32
 	complete     bool // all fragments have arrived
-	isLate       bool // a Miss has arrived before the announcement
+	hasEarlyMiss bool // a Miss has arrived before the announcement
 	pullSent     bool // a Pull was sent
 	pullReceived bool // a Pull was received
-	sent         bool
+	sent         bool // this peer has sent the part to the neighbor
 	sampled      bool // counted in the upload measurement
 	sentAt       time.Duration
-	size         int
+	size         int // of the whole incoming part; 0 until a fragment is stored
 	fragments    [][]byte
 }
 
@@ -112,7 +112,7 @@ func (s *Scheduler) Receive(now time.Duration, from wire.PeerID, message []byte)
 // handle processes a frame, and reports whether it was useful. Only a few frames per part can be
 // useful, so a neighbor that floods the link is detected by counting the useless frames.
 func (s *Scheduler) handle(now time.Duration, l *link, f wire.Frame) bool {
-	if !s.accepts(f.Seq) {
+	if !s.accepts(f.Seq) { // the part is too old, or too far ahead
 		return false
 	}
 	p := s.part(f.Seq) // nil if the part is early
@@ -166,13 +166,13 @@ func (s *Scheduler) handlePull(now time.Duration, l *link, p *part, t *transfer)
 // will still be pushed. From a neighbor that was sent a Pull, it refuses that Pull.
 func (s *Scheduler) handleMiss(now time.Duration, l *link, p *part, t *transfer) (useful bool) {
 	if p != nil && p.parent == l && !p.promised {
-		p.promise()
+		p.promise() // postpones fetching the part from the node
 		return true
 	}
 	// If the node's uplink is full, the parent's Miss can arrive before the part's announcement.
 	// Remember it for Announce.
-	if p == nil && !t.isLate {
-		t.isLate = true
+	if p == nil && !t.hasEarlyMiss {
+		t.hasEarlyMiss = true
 		return true
 	}
 	if p == nil || p.pullingFrom != l {

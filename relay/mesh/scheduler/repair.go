@@ -14,6 +14,7 @@ import (
 
 // notify sends a Miss to the children if a part is late, so that they do not repair it too.
 func (s *Scheduler) notify(now time.Duration, p *part) {
+	// A skipped part was announced while this peer was joining, and is never requested.
 	if p.data != nil || p.notified || p.skipped || now < p.announcedAt+noticeDelay {
 		return
 	}
@@ -35,14 +36,15 @@ func (s *Scheduler) repair(now time.Duration, p *part) {
 		return
 	}
 	awaitsAnswer := p.pullingFrom != nil && p.pullingFrom.open
+	// Neighbors are asked only during the last pullLead before p.fetchAt, when the node is asked.
 	if now < p.fetchAt-pullLead || awaitsAnswer {
 		return
 	}
 	if s.pullFromNextNeighbor(p) {
 		return
 	}
-	// No neighbor has the part, so the failure is near the root and the subtree is large. Fetch the
-	// part at once, unless the parent has promised it or has begun to send it.
+	// No neighbor is left to ask. If one has refused a Pull, the part was probably lost near the root,
+	// and many peers lack it. Fetch it at once, unless the parent has promised it or begun to send it.
 	if p.refused && !p.promised && !p.isArrivingFromParent() {
 		s.Hurry(p.Seq)
 	}
@@ -81,12 +83,12 @@ func (s *Scheduler) checkParent(now time.Duration, p *part) {
 	if p.data == nil {
 		return // the parent is to blame only if someone else can supply the part
 	}
-	p.parent = nil
+	p.parent = nil // check each part only once
 	if !l.open || l.id != s.position(p).Parent {
-		return
+		return // the neighbor is no longer this peer's parent
 	}
 	limit := maxStrikes
-	if s.isLineShort && p.promised {
+	if s.isNodeUplinkSlow && p.promised {
 		limit = maxExcusedStrikes
 	}
 	// The parent has done its job if it pushed the part, or if this peer sent the part to the parent.

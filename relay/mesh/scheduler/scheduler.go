@@ -69,22 +69,22 @@ type Host interface {
 // Scheduler is one peer's state. All times are durations since the Scheduler was created. It is not
 // safe for concurrent use.
 type Scheduler struct {
-	dueAt         time.Duration // earliest time at which any part's timer can expire
-	reportAt      time.Duration
-	parts         []part // consecutive, oldest first
-	settledParts  int    // number of leading parts whose only remaining timer is retention
-	nextSeq       uint32 // sequence number of the next announcement
-	earlyParts    uint32 // number of upcoming parts whose data may arrive before their announcement
-	host          Host
-	links         []*link
-	linkIDs       []wire.PeerID // IDs of links, for fast search; a relay scans hundreds per frame
-	route         wire.Route
-	hasRoute      bool
-	joiningUntil  time.Duration // see AwaitParents
-	isLineShort   bool          // the node's uplink is slow; see AwaitParents
-	banned        map[wire.PeerID]wire.Reason
-	upload        upload
-	receivedBytes int
+	dueAt            time.Duration // earliest time at which any part's timer can expire
+	reportAt         time.Duration
+	parts            []part // consecutive, oldest first
+	settledParts     int    // number of leading parts whose only remaining timer is retention
+	nextSeq          uint32 // sequence number of the next announcement
+	earlyParts       uint32 // number of upcoming parts whose data may arrive before their announcement
+	host             Host
+	links            []*link
+	linkIDs          []wire.PeerID // IDs of links, for fast search; a relay scans hundreds per frame
+	route            wire.Route
+	hasRoute         bool
+	joiningUntil     time.Duration // see AwaitParents
+	isNodeUplinkSlow bool          // set by AwaitParents
+	banned           map[wire.PeerID]wire.Reason
+	upload           upload
+	receivedBytes    int
 }
 
 // part is an LL-HLS part that the node has announced, with the state of its download.
@@ -112,10 +112,11 @@ func (s *Scheduler) AllowUpload(allow bool) { s.upload.allowed = allow }
 
 // AwaitParents makes a new peer skip the parts that are announced before the links to its parents are
 // open, instead of fetching them from the node. The peer starts later, but its arrival costs the
-// node no media. The wait ends after joinTimeout. Such a peer is also more patient with late parents.
+// node no media. The wait ends after joinTimeout. AwaitParents is meant for a node with a slow uplink,
+// so it also makes the peer more patient with late parents (see maxExcusedStrikes).
 func (s *Scheduler) AwaitParents(now time.Duration) {
 	s.joiningUntil = now + joinTimeout
-	s.isLineShort = true
+	s.isNodeUplinkSlow = true
 }
 
 // ExpectAudio makes a new peer offer more slots before it has measured its uplink. Audio has too few
@@ -138,7 +139,7 @@ func (s *Scheduler) hasParents() bool {
 func (s *Scheduler) LimitSlots(n int) {
 	u := &s.upload
 	// Offer all n slots, unless late transfers have recently cut the slots below their maximum.
-	wasCutRecently := u.probeDelay != 0
+	wasCutRecently := u.probeDelay != 0 // a cut sets the delay, and prompt transfers reduce it to 0
 	if !wasCutRecently || u.slots >= u.maxSlots {
 		u.slots = n
 	}
@@ -182,7 +183,7 @@ func (s *Scheduler) Announce(now time.Duration, announced wire.Part) {
 	}
 	if l := s.link(position.Parent); l != nil && l.open && !p.skipped {
 		p.parent = l
-		if l.transfer(p.Seq).isLate {
+		if l.transfer(p.Seq).hasEarlyMiss { // the parent's Miss has arrived before this announcement
 			p.promise()
 		}
 	}

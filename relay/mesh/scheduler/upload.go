@@ -41,11 +41,11 @@ type upload struct {
 	samples, lateSamples int
 	lateIntervals        int           // consecutive report intervals with too many late transfers
 	failedSlots          int           // the slots in use at a viewer's last cut; 0 for a relay
-	isDraining           bool          // the slots were cut at the last report
+	wasJustCut           bool          // a viewer's slots were cut at the last report
 	isRelay              bool          // the peer is a relay; see Scheduler.LimitSlots
 	pulls                int           // Pulls received in this report interval
 	probeAt              time.Duration // slots may not grow before this time
-	probeDelay           time.Duration
+	probeDelay           time.Duration // from a cut until probeAt; 0 if there was no recent cut
 }
 
 // ackTimeout returns how long a transfer may take before it counts as late. A relay gets twice the
@@ -88,9 +88,9 @@ func (u *upload) adjust(now time.Duration, usedSlots int) int {
 	if !u.allowed {
 		return 0
 	}
-	if u.isDraining {
+	if u.wasJustCut {
 		// These transfers were queued before the last cut, and must not cause another.
-		u.samples, u.lateSamples, u.isDraining = 0, 0, false
+		u.samples, u.lateSamples, u.wasJustCut = 0, 0, false
 	}
 	// With enough samples, shrink if more than 2/5 of the transfers were late, and grow if at most
 	// 1/6 were late.
@@ -141,12 +141,12 @@ func (u *upload) shrink(now time.Duration, usedSlots int) {
 	if u.isRelay && !wasCutRecently && u.lateIntervals <= relayPatience {
 		return
 	}
-	if !u.isRelay || now >= u.probeAt { // for a relay, one long delay counts as one failure
+	if !u.isRelay || now >= u.probeAt { // a relay's further cuts before probeAt do not double the delay
 		u.probeDelay = min(max(2*u.probeDelay, minProbeDelay), maxProbeDelay)
 	}
 	u.slots, u.probeAt = min(u.slots, usedSlots)*2/3, now+u.probeDelay
 	if !u.isRelay {
-		u.isDraining = true
+		u.wasJustCut = true
 		u.failedSlots = usedSlots
 	}
 }

@@ -33,7 +33,8 @@ type vertex struct {
 // capacity returns how many children v can have in this tree. The member's slots are divided evenly
 // among the trees. The peer ID decides which trees get the remainder, so that no tree is favored.
 func (v *vertex) capacity() int {
-	return (v.slots + (int(v.id%wire.Trees)+v.tree)%wire.Trees) / wire.Trees
+	roundUp := (int(v.id%wire.Trees) + v.tree) % wire.Trees // each of 0 to Trees-1 in exactly one tree
+	return (v.slots + roundUp) / wire.Trees
 }
 
 func (v *vertex) hasRoom() bool { return len(v.children) < v.capacity() }
@@ -92,7 +93,7 @@ func (v *vertex) mayHaveParent(parent *vertex) bool {
 			return false
 		}
 	}
-	d, dropped := v.drops[parent.id]
+	d, dropped := v.drops[parent.id] // a drop records that one of the two peers closed their link
 	isBarredByDrop := dropped && !d.expired
 	sharesExclusionKey := v.exclusionKey != "" && v.exclusionKey == parent.exclusionKey
 	return !isBarredByDrop && !sharesExclusionKey
@@ -183,7 +184,7 @@ func (vs *vacancies) improve(now time.Duration, v *vertex) {
 // findBetterParent returns the parent to which v should move, or nil if v should stay.
 func (vs *vacancies) findBetterParent(v *vertex) *vertex {
 	if v.isolated || v.isRelay {
-		return nil // these peers get no new parent
+		return nil // an isolated peer has lost too many parents, and a relay already has the stream
 	}
 	// maxDepth is the deepest level to which v may move. A peer with a parent must gain minGain
 	// levels. A root may go to any level at which its subtree stays within wire.MaxDepth.

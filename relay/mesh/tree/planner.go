@@ -44,7 +44,7 @@ type member struct {
 	slots        int  // slots that may be used
 	hasReceived  bool // has received parts from a peer
 	isolated     bool // has lost maxFailures parents, and gets no new links
-	isRelay      bool // see SetRelay
+	isRelay      bool // a volunteer's server instead of a viewer; see SetRelay
 	hasLeft      bool
 	network      *network      // nil if unknown
 	seeksLocal   bool          // prefers parents on its network
@@ -197,19 +197,19 @@ func (m *member) leaveParent(parent *member) (removed bool) {
 // losing parents gets no new links, and a peer that keeps losing children gets no slots.
 func (m *member) applyDropLimits(now time.Duration) {
 	m.expireDrops(now)
-	failures, childDrops := m.countDrops(now)
+	lostParents, childDrops := m.countDrops(now)
 	m.slots = m.offeredSlots
-	m.isolated = failures >= maxFailures
+	m.isolated = lostParents >= maxFailures
 	// A peer also loses its slots if too many children have dropped it. The limit is maxChildDrops,
-	// or a third of the peer's slots per tree if that is more, because a few of a relay's many
-	// children always fail.
+	// or one in maxChildDrops of the peer's slots per tree if that is more, because a few of a
+	// relay's many children always fail.
 	childDropLimit := max(maxChildDrops, m.offeredSlots/(maxChildDrops*wire.Trees))
 	if m.isolated || childDrops >= childDropLimit {
 		m.slots = 0
 	}
 	// Stop preferring local parents after a failure. Peers that share an address cannot always
 	// reach each other, for example behind carrier-grade NAT.
-	m.seeksLocal = m.network != nil && m.network.size > 1 && failures == 0
+	m.seeksLocal = m.network != nil && m.network.size > 1 && lostParents == 0
 }
 
 // expireDrops marks the drops whose TTL has passed. An expired drop is remembered for another
@@ -226,19 +226,19 @@ func (m *member) expireDrops(now time.Duration) {
 
 // countDrops counts the unexpired drops in which the peer lost a parent, and those that its
 // children reported.
-func (m *member) countDrops(now time.Duration) (failures, childDrops int) {
+func (m *member) countDrops(now time.Duration) (lostParents, childDrops int) {
 	for _, d := range m.drops {
 		if d.hasExpiredBy(now) {
 			continue
 		}
 		if d.lostParent {
-			failures++
+			lostParents++
 		}
 		if d.reportedByChild {
 			childDrops++
 		}
 	}
-	return failures, childDrops
+	return lostParents, childDrops
 }
 
 // updateRoute copies the member's current positions into m.route, and reports whether any changed.
