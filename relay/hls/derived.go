@@ -24,6 +24,7 @@ func (s *Server) derivedFile(ctx context.Context, t *target) Answer {
 	find, breaks := s.originals(ctx, stream, w), stream.Breaks()
 	// Look for the original segment in the window before asking the deriver. The deriver's cache may
 	// still hold a file whose segment the gate (the access check) no longer lets viewers see.
+	// t.derived names the requested file, and t.name the segment from which it is generated.
 	_, hasOriginal := find(t.name)
 	isFiller := t.derived.Filler > 0
 	if !hasOriginal || isFiller && !breaks.HasFiller(t.name.Number, t.derived.Filler) {
@@ -31,7 +32,7 @@ func (s *Server) derivedFile(ctx context.Context, t *target) Answer {
 	}
 	// A filler repeats a keyframe from before the break, so none is built from media that must not
 	// be recorded.
-	if isFiller && !s.mayKeep(t.live, w.Segment(t.name.Number)) {
+	if isFiller && !s.mayBeRecorded(t.live, w.Segment(t.name.Number)) {
 		return notOnNode.answer(t.kind)
 	}
 	data, err := s.deriver.File(string(t.live), t.derived, find)
@@ -46,9 +47,10 @@ func (s *Server) derivedFile(ctx context.Context, t *target) Answer {
 	return mediaAnswer(t, fieldsFor(w.Segment(t.name.Number).Init, w.Rendition), bytesBody(data))
 }
 
-// mayKeep reports whether a segment may be shown for longer than it is live. A talk that is marked
-// late has no flag on its segments, so the gate is asked too.
-func (s *Server) mayKeep(id media.LiveID, segment *media.Segment) bool {
+// mayBeRecorded reports whether a segment is outside every talk that must not be recorded. If a talk
+// is marked as such only after it has begun, its earlier segments lack the Unrecorded flag. The gate's
+// FirstKept covers those: it is the first segment after the last such talk.
+func (s *Server) mayBeRecorded(id media.LiveID, segment *media.Segment) bool {
 	gate, ok := s.gate.(relay.RewindGate)
 	if ok && segment.Number < gate.FirstKept(id) {
 		return false

@@ -126,7 +126,7 @@ func (d *Deriver) store(key string, data []byte) {
 
 // derive builds a file without consulting the file cache.
 func (d *Deriver) derive(scope string, name m3u8.DerivedName, find OriginalLookup) (data []byte, err error) {
-	original, ok := find(name.Name)
+	original, ok := find(name.Name) // name.Name is the name of the original segment
 	if !ok {
 		return nil, fs.ErrNotExist
 	}
@@ -139,7 +139,7 @@ func (d *Deriver) derive(scope string, name m3u8.DerivedName, find OriginalLooku
 	if name.TS != offeredAsTS {
 		return nil, fs.ErrNotExist
 	}
-	if name.Filler == 0 {
+	if name.Filler == 0 { // not a filler
 		data, err = original.Read()
 	} else {
 		data, err = d.buildFiller(scope, name, tracks, original, find)
@@ -179,7 +179,7 @@ func (d *Deriver) buildFiller(
 	if err != nil {
 		return nil, err
 	}
-	lastData := keyData
+	lastData := keyData // the bytes of beforeBreak, which is keySegment if it starts with a keyframe
 	if !beforeBreak.Independent {
 		if lastData, err = beforeBreak.Read(); err != nil {
 			return nil, err

@@ -17,7 +17,7 @@ func mergedFile(t *target, w *live.Window) Answer {
 	switch m := g.Merge(w.Retained()); {
 	case m == nil || m.Size == 0 || g.Count > live.MaxGroupSegments:
 		return archiveFallback(notOnNode, t)
-	case m.Absent():
+	case m.Absent(): // some of its bytes are only on another node
 		return notLocal(t, m, w)
 	default:
 		return mediaAnswer(t, fieldsFor(m.Init, w.Rendition), partsBody(m.Parts))
@@ -33,7 +33,7 @@ func (s *Server) fetchMerged(ctx context.Context, f Fetcher, t *target, failure 
 			return failure
 		}
 	}
-	a, _, _ := s.resolve(t)
+	a, _, _ := s.resolve(t) // repeats the lookup, which now finds the bytes
 	return a
 }
 
@@ -59,8 +59,8 @@ func appendMergedHashes(missing []missingSegment, b []byte, w *live.Window) ([]m
 		if g.Count == 1 || m == nil || m.Size == 0 || m.Dropped() {
 			continue
 		}
-		// The last group may still grow. A known hash of it is included anyway, because another node
-		// may already list the group. An unknown one counts as missing only once the stream has ended.
+		// The last group may still grow, so its hash counts as missing only once the stream has ended.
+		// If its hash is known, include it, because another node may already list the group.
 		name := m3u8.SegmentName(w.Rendition, g.Epoch, g.First, g.Count)
 		if sum, ok := m.SHA256(); ok {
 			b = AppendHash(b, name, &sum)

@@ -24,7 +24,7 @@ type playlistForm uint8
 const (
 	fullForm playlistForm = iota
 	deltaForm
-	noPartsForm
+	noPartsForm // low-latency, but lists only whole segments; see partsTooLong
 	noPartsDeltaForm
 	classicForm
 	masterForm        // main rendition only
@@ -97,14 +97,15 @@ func (rd *renderer) playlist(p *playlistCache, s *live.Stream, w *live.Window, f
 	}
 	p.mu.Lock()
 	defer p.mu.Unlock()
-	plain := p.getOrRender(form, false, pathways, func() []byte {
+	const uncompressed, gzipped = false, true
+	plain := p.getOrRender(form, uncompressed, pathways, func() []byte {
 		defer rd.metrics.timeRender(time.Now())
 		return rd.render(s, w, form, pathways)
 	})
 	if !gzip || len(plain.data) == 0 {
 		return plain
 	}
-	return p.getOrRender(form, true, pathways, func() []byte {
+	return p.getOrRender(form, gzipped, pathways, func() []byte {
 		defer rd.metrics.timeCompress(time.Now())
 		return rd.gzip.Compress(plain.data)
 	})
@@ -125,7 +126,7 @@ func (p *playlistCache) getOrRender(form playlistForm, gzip bool, pathways *path
 // render renders a playlist. The result is empty if that playlist does not exist yet.
 func (rd *renderer) render(s *live.Stream, w *live.Window, form playlistForm, pathways *pathwayList) []byte {
 	if form == classicForm {
-		text, _ := m3u8.AppendClassic(make([]byte, 0, estimateSize(w, false)), w)
+		text, _ := m3u8.AppendClassic(make([]byte, 0, estimateSize(w, omitsParts)), w)
 		return text
 	}
 	if form.isMaster() {
@@ -147,9 +148,9 @@ func renderMaster(s *live.Stream, w *live.Window, form playlistForm, pathways *p
 func uriInMaster(w *live.Window, form playlistForm, r media.RenditionID) string {
 	switch form {
 	case classicMasterForm, classicVideoMasterForm:
-		return mediaPlaylistName(r, true)
+		return mediaPlaylistName(r, classicName)
 	case rewindMasterForm:
-		return mediaPlaylistName(r, true) + "?" + m3u8.RewindQuery
+		return mediaPlaylistName(r, classicName) + "?" + m3u8.RewindQuery
 	}
 	rendition, ok := w.Last().Init.Rendition(r)
 	if !ok {
@@ -174,12 +175,14 @@ func (rd *renderer) renderLowLatency(s *live.Stream, w *live.Window, form playli
 	} else if !w.First().Complete {
 		return nil // a playlist without parts has nothing to list until a segment is complete
 	}
+	// PART-HOLD-BACK, a player's distance from the live edge, must be the same in all renditions. It is
+	// therefore computed from the part target (the longest part duration) that they share.
 	m.PartHoldBack = rd.cfg.partHoldBack(m.SharedPartTarget)
 	if form == deltaForm || form == noPartsDeltaForm {
-		text, _ := m3u8.AppendDelta(make([]byte, 0, estimateSize(w, true)), &m)
+		text, _ := m3u8.AppendDelta(make([]byte, 0, estimateSize(w, listsParts)), &m)
 		return text
 	}
-	return m3u8.AppendMedia(make([]byte, 0, estimateSize(w, true)), &m)
+	return m3u8.AppendMedia(make([]byte, 0, estimateSize(w, listsParts)), &m)
 }
 
 // answerWithToken responds with a playlist that has the viewer's token in every URI. It is built
@@ -195,6 +198,9 @@ func (rd *renderer) answerWithToken(t *target, shared *renderedPlaylist) Answer 
 		Body: bytesBody(data), kind: t.kind,
 	}
 }
+
+// Values for the withParts argument of estimateSize.
+const listsParts, omitsParts = true, false
 
 // estimateSize estimates a playlist's size in bytes, for use as a buffer capacity.
 func estimateSize(w *live.Window, withParts bool) int {
@@ -259,10 +265,13 @@ func partsTooLong(init *media.Init, r media.Rendition) bool { return r.PartTarge
 // variantURI returns a rendition's URI in the low-latency multivariant playlist.
 func variantURI(init *media.Init, r media.Rendition) string {
 	if partsTooLong(init, r) {
-		return mediaPlaylistName(r.ID, false) + "?" + noPartsQuery
+		return mediaPlaylistName(r.ID, lowLatencyName) + "?" + noPartsQuery
 	}
-	return mediaPlaylistName(r.ID, false)
+	return mediaPlaylistName(r.ID, lowLatencyName)
 }
+
+// Values for the classic argument of mediaPlaylistName.
+const classicName, lowLatencyName = true, false
 
 // mediaPlaylistName returns the file name of a rendition's playlist.
 func mediaPlaylistName(r media.RenditionID, classic bool) string {
@@ -279,9 +288,9 @@ func Variants(s *live.Stream, w *live.Window, uri func(media.RenditionID) string
 	return describeVariants(s, s.Variants(w.Last().Init), uri)
 }
 
-// arrivingVariants returns a stream's renditions without those whose video is withheld, because
-// some players never leave a variant that has only gaps. If no video arrives, it returns all
-// renditions, so that a player finds the video once that resumes.
+// arrivingVariants returns a stream's renditions without those whose video is withheld (dropped on
+// a slow link to this node), because some players never leave a variant that has only gaps. If no
+// video arrives, it returns all renditions, so that a player finds the video once that resumes.
 func arrivingVariants(s *live.Stream, w *live.Window) []live.Variant {
 	all := s.Variants(w.Last().Init)
 	arriving := slices.DeleteFunc(slices.Clone(all), func(v live.Variant) bool { return s.Withheld(v.ID) })

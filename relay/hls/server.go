@@ -239,8 +239,8 @@ func (s *Server) playlist(t *target, state *streamState, stream *live.Stream, w 
 	if w.Dropped {
 		return renditionDropped.answer(t.kind), false
 	}
-	fields := &currentPlaylistFields
-	if t.hasMSN {
+	fields := &currentPlaylistFields // the response's header fields, which decide how long it is cached
+	if t.hasMSN {                    // _HLS_msn asks for a playlist that lists t.segment and t.part
 		fields = &versionedPlaylistFields
 		switch hasPart := w.Has(t.segment, t.part); {
 		case w.Ended:

@@ -42,7 +42,7 @@ func (s *Server) awaitStart(ctx context.Context, t *target) bool {
 	ctx, cancel := context.WithTimeout(ctx, HoldFor)
 	defer cancel()
 	defer context.AfterFunc(s.stopping, cancel)()
-	s.follow(ctx, t.live)
+	s.follow(ctx, t.live) // starts to relay the stream if it is on another node
 	for ctx.Err() == nil && s.isStarting(t) {
 		if retry.Sleep(ctx, startPollInterval) == nil {
 			s.follow(ctx, t.live)
@@ -52,8 +52,8 @@ func (s *Server) awaitStart(ctx context.Context, t *target) bool {
 }
 
 // checkAfterWait refuses a request if the stream was made private during awaitStart, or has not
-// arrived. The archive is not tried then: the fast path would hand the request to net/http, where
-// it would wait again.
+// arrived. The refusal does not fall back to the archive (the handler for recordings), because
+// passing the request on would make it wait a second time.
 func (s *Server) checkAfterWait(t *target, query string) (refused *refusal) {
 	if s.gate != nil {
 		t.token, refused = s.admit(t.live, query)
@@ -67,11 +67,12 @@ func (s *Server) checkAfterWait(t *target, query string) (refused *refusal) {
 // isStarting reports whether the stream is published, but the target's rendition has no media yet.
 func (s *Server) isStarting(t *target) bool {
 	if stream, ok := s.hub.Stream(t.live); ok {
-		// An ended window may be left over from the previous broadcast. In that case, only requests
-		// for the multivariant playlist wait.
+		// A window (the rendition's recent segments) means that there is media. The exception is a
+		// request for the multivariant playlist when the window has ended: that window may be left
+		// over from the previous broadcast.
 		if w := AdmittedWindow(s.gate, stream, t.rendition); w != nil && !(w.Ended && t.kind == masterKind) {
-			// Players read the list of renditions only once, so wait for alternates that are
-			// starting.
+			// Players read the list of renditions only once, so wait for alternates (lower
+			// qualities) that are starting.
 			return t.kind == masterKind && stream.AlternatesStarting()
 		}
 		if init := stream.Info().Init; init != nil && init.Data[t.rendition] == nil {

@@ -79,20 +79,20 @@ type pathwayList struct{ pathways []m3u8.Pathway }
 // candidate is a pathway that may be offered to a player.
 type candidate struct {
 	Pathway
-	hasStream bool
+	holdsVideo bool // the result of SteeringInput.Holds
 }
 
 // candidates returns the pathways that may be offered to a player. This node comes first, followed
 // by the reachable nodes. Other nodes must use the request's scheme, because browsers block HTTP on
 // an HTTPS page. The result is nil if the player would have no choice of pathways.
-func (st *Steering) candidates(show *SteeringInput) []candidate {
+func (st *Steering) candidates(input *SteeringInput) []candidate {
 	if st.pathways == nil {
 		return nil
 	}
 	known := st.pathways()
 	// A proxy may terminate TLS in front of this node, so also check the node's own URL.
 	scheme := "http"
-	if show.Secure || slices.ContainsFunc(known, func(p Pathway) bool { return p.Own && strings.HasPrefix(p.URL, "https:") }) {
+	if input.Secure || slices.ContainsFunc(known, func(p Pathway) bool { return p.Own && strings.HasPrefix(p.URL, "https:") }) {
 		scheme = "https"
 	}
 	urlCount, hasSelf := 0, false
@@ -107,8 +107,8 @@ func (st *Steering) candidates(show *SteeringInput) []candidate {
 		}
 		hasSelf = hasSelf || p.Own
 		if p.Own || pathwayScheme == scheme {
-			hasStream := show.Holds != nil && show.Holds(&p)
-			candidates = append(candidates, candidate{Pathway: p, hasStream: hasStream})
+			holdsVideo := input.Holds != nil && input.Holds(&p)
+			candidates = append(candidates, candidate{Pathway: p, holdsVideo: holdsVideo})
 		}
 	}
 	// Steering needs two nodes with a URL, two pathways that this player can use, and this node
@@ -121,7 +121,7 @@ func (st *Steering) candidates(show *SteeringInput) []candidate {
 			trueFirst(a.Own, b.Own),
 			trueFirst(a.Up, b.Up),
 			trueFirst(a.Leaving, b.Leaving),
-			trueFirst(a.hasStream, b.hasStream),
+			trueFirst(a.holdsVideo, b.holdsVideo),
 			cmp.Compare(a.ID, b.ID),
 		)
 	})
@@ -200,16 +200,16 @@ func (l *pathwayList) appendMaster(id media.LiveID, variants []m3u8.Variant) []b
 }
 
 // Steers reports whether there is a choice of pathways.
-func (st *Steering) Steers(show *SteeringInput) bool { return st.candidates(show) != nil }
+func (st *Steering) Steers(input *SteeringInput) bool { return st.candidates(input) != nil }
 
 // Playlist adds the pathways to a playlist from m3u8.AppendMultivariant. If there is no choice, it
 // returns the playlist unchanged.
-func (st *Steering) Playlist(show *SteeringInput, playlist []byte) []byte {
-	candidates := st.candidates(show)
+func (st *Steering) Playlist(input *SteeringInput, playlist []byte) []byte {
+	candidates := st.candidates(input)
 	if candidates == nil {
 		return playlist
 	}
-	steered, ok := m3u8.AppendPathways(nil, playlist, show.File, toPathways(candidates, show.ID))
+	steered, ok := m3u8.AppendPathways(nil, playlist, input.File, toPathways(candidates, input.ID))
 	if !ok {
 		return playlist
 	}
@@ -221,24 +221,24 @@ const ManifestType = "application/vnd.apple.steering-list"
 
 // Manifest returns the steering manifest for a request with the given query, or false if there is
 // no choice of pathways.
-func (st *Steering) Manifest(show *SteeringInput, query string) ([]byte, bool) {
-	return st.manifest(show, pathwayOf(query))
+func (st *Steering) Manifest(input *SteeringInput, query string) ([]byte, bool) {
+	return st.manifest(input, pathwayOf(query))
 }
 
-func (st *Steering) manifest(show *SteeringInput, pathway string) ([]byte, bool) {
-	candidates := st.candidates(show)
+func (st *Steering) manifest(input *SteeringInput, pathway string) ([]byte, bool) {
+	candidates := st.candidates(input)
 	if candidates == nil {
 		return nil, false
 	}
 	order := st.rank(candidates, pathway)
-	reload := show.File
+	reload := input.File
 	if best := &order[0]; !candidates[0].Up && !best.Own {
 		// This node (candidates[0]) is being drained, so the player should also reload the manifest
 		// from the best other node.
-		reload = strings.TrimRight(best.URL, "/") + Prefix + string(show.ID) + "/" + show.File
+		reload = strings.TrimRight(best.URL, "/") + Prefix + string(input.ID) + "/" + input.File
 	}
-	if show.Token != "" {
-		reload += "?" + m3u8.TokenKey + "=" + show.Token
+	if input.Token != "" {
+		reload += "?" + m3u8.TokenKey + "=" + input.Token
 	}
 	m := m3u8.SteeringManifest{TTL: steeringTTL, Reload: reload}
 	for i := range order {
@@ -281,7 +281,7 @@ func (st *Steering) rank(candidates []candidate, current string) []candidate {
 	compare := func(a, b candidate) int {
 		return cmp.Or(
 			trueFirst(!a.Full || a.ID == current, !b.Full || b.ID == current),
-			trueFirst(a.hasStream, b.hasStream),
+			trueFirst(a.holdsVideo, b.holdsVideo),
 			trueFirst(a.Near, b.Near),
 			cmp.Compare(a.Load, b.Load),
 			trueFirst(a.Own, b.Own),
@@ -306,7 +306,7 @@ func (st *Steering) rank(candidates []candidate, current string) []candidate {
 // It stays if its pathway ranks lower only because of its load, unless the player is chosen to
 // leave a busy node.
 func (st *Steering) keepsPlayer(current, best candidate) bool {
-	if current.hasStream != best.hasStream || current.Near != best.Near {
+	if current.holdsVideo != best.holdsVideo || current.Near != best.Near {
 		return false
 	}
 	// Moving the player helps only if its node is busy and the best node is not.
