@@ -177,10 +177,10 @@ func (s *Subscription) Poll() (live.Item, bool, error) {
 		if !ok {
 			return item, false, err
 		}
-		// A delayed stream may still be playing a replay that its owner has withdrawn.
+		// A stream with a safety delay may still be playing media whose recording has been withdrawn.
 		// Skip the chunks before the first allowed segment, and then restart at a keyframe.
-		first, _ := FirstSegment(s.source.Gate, s.Stream.ID())
-		if item.Chunk.Segment >= first && (!s.skipping || item.Keyframe) {
+		firstAllowed, _ := FirstSegment(s.source.Gate, s.Stream.ID())
+		if item.Chunk.Segment >= firstAllowed && (!s.skipping || item.Keyframe) {
 			item.Restart, s.skipping = item.Restart || s.skipping, false
 			return item, true, nil
 		}

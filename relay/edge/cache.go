@@ -29,7 +29,7 @@ const (
 type Cache struct {
 	limit int64
 
-	mu    sync.Mutex // also guards the state of the stores and their owners
+	mu    sync.Mutex // also guards the state of the stores, the Edge and the Proxy
 	order lru.List   // list of entries, most recently used first
 	size  int64
 }
@@ -37,8 +37,8 @@ type Cache struct {
 // NewCache returns a Cache of limit bytes.
 func NewCache(limit int64) *Cache { return &Cache{limit: limit} }
 
-// store is the share of a Cache that belongs to one Edge or Proxy. It holds its owner's blocks and
-// runs its owner's fetches. A block is one cached piece of a file.
+// store is the share of a Cache that belongs to one Edge or Proxy. It holds that user's blocks and
+// runs its fetches. A block is one cached piece of a file.
 type store struct {
 	*Cache
 	hostLimit   int64         // bytes per host; 0 for no limit
@@ -55,7 +55,7 @@ type store struct {
 
 // cacheKey identifies a block in a store.
 type cacheKey struct {
-	source any // an *upstream or a *video
+	source any // the file's origin server (*upstream) for a Proxy, or its *video for an Edge
 	host   string
 	block
 }
@@ -63,11 +63,11 @@ type cacheKey struct {
 // entry is a block that is cached or being fetched. Its object is immutable once done is closed.
 // The other fields are guarded by Cache.mu.
 type entry struct {
-	object
-	done     chan struct{}
+	object                 // the result of the fetch: the data or a failure
+	done     chan struct{} // closed when the fetch has ended
 	store    *store
 	key      cacheKey
-	owner    string // the node from which a Proxy fetches the block; empty for the origin
+	owner    string // the cluster node from which a Proxy fetches the block; "" for the origin server
 	expires  time.Time
 	lastUsed time.Time // when it was last requested
 	readers  int

@@ -28,7 +28,7 @@ const (
 	diskOn = "on" // see DiskStatus.State
 )
 
-// Disk describes the place for a Proxy's cache of replays.
+// Disk describes the place for a Proxy's cache of replays, which are files with a whole video.
 type Disk struct {
 	Dir    string // belongs to the Proxy; empty while the disk is unavailable
 	Spare  int64  // free bytes that nothing else needs; negative if there is a shortage
@@ -121,7 +121,7 @@ func (c *diskCache) load(ctx context.Context, u *upstream, b block, fetch func()
 	data, err := os.ReadFile(path)
 	n := min(blockSize, b.Version.Size-b.Number*blockSize) // the last block of a file is shorter
 	if err == nil && n > 0 && int64(len(data)) == n+crc32.Size {
-		v := b.Version
+		v := b.Version // the file's version, except that Sum becomes this block's checksum
 		v.Sum = crc32.ChecksumIEEE(data[:n])
 		if v.Sum == binary.BigEndian.Uint32(data[n:]) {
 			_ = os.Chtimes(filepath.Dir(path), time.Time{}, time.Now()) // affects only the order of eviction

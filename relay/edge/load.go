@@ -67,7 +67,7 @@ func (p *Proxy) getWithin(ctx context.Context, u *upstream, b block, timeout tim
 // fetchBlock fetches a block from the node that owns its stream. If this node is the owner or the
 // owner cannot supply the block, it fetches from the origin.
 func (p *Proxy) fetchBlock(u *upstream, b block, expired object, owner string) object {
-	obj, err := p.fetchFromPeer(owner, u, b, expired)
+	obj, err := p.fetchFromPeer(owner, u, b, expired) // fails at once if owner is "", which is this node
 	if err != nil {
 		ctx, cancel := context.WithTimeout(p.ctx, fetchTimeout)
 		defer cancel()
@@ -88,7 +88,7 @@ func (p *Proxy) load(u *upstream, e *entry, expired object, owner string) object
 	e.owner = owner
 	p.mu.Unlock()
 	obj := p.disk.load(p.ctx, u, b, func() object { return p.fetchBlock(u, b, expired, owner) })
-	if isText(b.Name) && obj.Failure == nil {
+	if isText(b.Name) && obj.Failure == nil { // a playlist or a list of segment hashes
 		// Reuse the compressed form of the previous copy, unless the file has changed.
 		obj.gzipped = expired.gzipped
 		if obj.Version != expired.Version {
@@ -116,6 +116,7 @@ func (p *Proxy) load(u *upstream, e *entry, expired object, owner string) object
 // In the second case the init segment is stale too, so all listed files expire. All files also
 // expire if the playlist has byte ranges, because such a live stream appends to its files.
 func (p *Proxy) expireListed(u *upstream, name string, oldPlaylist, newPlaylist []byte) {
+	// expire reports whether the file was cached.
 	expire := func(file string) bool { return p.expire(u.key(block{Name: file})) }
 	// The list of segment hashes in the playlist's directory changes along with the playlist.
 	expire(path.Join(path.Dir(name), hashesName))

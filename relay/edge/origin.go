@@ -40,7 +40,8 @@ type Setting struct {
 	DiskCache *int64   `json:"diskCache,omitempty" narrow:"none" rule:"min=0" doc:"Bytes of replays that each node may cache on disk; 0 for none. The default is 20 GB."`
 }
 
-// Declaration declares which values of the setting are narrower.
+// Declaration says, through the "narrow" tags, which values of the setting publish less. Restoring
+// an older backup keeps such values.
 var Declaration = siteconfig.Declare[Setting](SettingName)
 
 // Origin is a directory of HLS files on another server.

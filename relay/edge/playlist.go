@@ -66,6 +66,7 @@ func parsePlaylist(base *url.URL, text string) (p playlist, err error) {
 		if uri == "" || u.Scheme != "https" && u.Scheme != "http" {
 			return ""
 		}
+		// Only a file in the playlist's own folder on the same server is mirrored.
 		dir, name := path.Split(u.EscapedPath())
 		isPlainURL := u.Scheme == base.Scheme && u.Host == base.Host && u.User == nil && u.RawQuery == ""
 		if !isPlainURL || dir != strings.TrimSuffix(folder, "/")+"/" || !fileNamePattern.MatchString(name) {

@@ -35,8 +35,8 @@ const (
 type ProxyOptions struct {
 	// Setting returns the normalized setting, or nil. It is called for every request.
 	Setting func(context.Context) (*Setting, error)
-	// Fetch configures the HTTP clients. The nginx lines expect a UserAgent that begins with
-	// "Shoal/".
+	// Fetch configures the HTTP clients. The origin's nginx configuration expects a UserAgent
+	// that begins with "Shoal/".
 	Fetch   fetch.Options
 	Cluster Cluster
 	// Cache may be shared with an Edge. If it is nil, the Proxy creates a private cache of
@@ -144,6 +144,7 @@ func (p *Proxy) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 		return
 	}
 	if dir, name := path.Split(r.URL.Path); strings.HasPrefix(name, checkName) {
+		// This is the health check: the origin's nginx asks whether it may redirect a viewer here.
 		p.serveCheck(w, r, dir, path.Ext(name))
 		return
 	}
@@ -191,7 +192,7 @@ func (p *Proxy) serve(w http.ResponseWriter, r *http.Request, t target) *failure
 	}
 	timeout := viewerWaitTimeout
 	if r.URL.RawQuery == checkedQuery {
-		timeout = checkedWaitTimeout
+		timeout = checkedWaitTimeout // shorter, so that the viewer can still get the file from the origin
 	}
 	firstBlock, f := p.get(r.Context(), t.upstream, block{Name: t.name}, timeout)
 	if f != nil {
@@ -231,7 +232,8 @@ func rangeEndsBeyond(r *http.Request, size int64) bool {
 
 // serveGzipped sends a whole playlist or hash list in compressed form.
 func (p *Proxy) serveGzipped(w http.ResponseWriter, r *http.Request, t target, e *entry) {
-	size := t.setHeaders(e, true, w.Header().Set)
+	const gzipped = true
+	size := t.setHeaders(e, gzipped, w.Header().Set)
 	if r.Header.Get("If-None-Match") == w.Header().Get("Etag") {
 		w.WriteHeader(http.StatusNotModified)
 		return

@@ -58,6 +58,7 @@ type upstream struct {
 	sent, fetched, redirected atomic.Int64
 	problem                   atomic.Pointer[Problem]
 
+	// With the health check, the origin asks this instance before it redirects a viewer here.
 	checked     atomic.Bool               // the origin has used the health check
 	uncheckedAt atomic.Pointer[time.Time] // when a request last came without it
 	failedAt    atomic.Pointer[time.Time] // when the origin was last unreachable
@@ -69,7 +70,7 @@ func (u *upstream) key(b block) cacheKey { return cacheKey{source: u, block: b} 
 type version struct {
 	Size      int64
 	Validator uint32 // checksum of ETag and Last-Modified; 0 if the origin sends neither
-	Sum       uint32 // CRC-32 of the first block
+	Sum       uint32 // CRC-32 of an object's data; in block.Version, that of block 0
 }
 
 // block names a part of a file. Block 0 determines the file's version. Each later block includes

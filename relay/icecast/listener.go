@@ -30,12 +30,12 @@ var (
 	errNoAudio = errors.New("this stream has no audio")
 )
 
-// listener is one client's position in a feed.
+// listener is one client's position in a feed, the audio that all listeners of one format share.
 type listener struct {
 	server   *Server
 	feed     *feed
 	request  relay.Request
-	position uint64
+	position uint64       // number of the next block (a short run of audio) in the feed's ring buffer
 	icy      *interleaver // nil unless the client asked for titles
 	release  func()       // frees the client's listener slot
 	probe    bool         // the response ends after its first block
@@ -184,7 +184,8 @@ func (l *listener) serveConn(conn net.Conn, head []byte) {
 	}
 	var deadlineSetAt time.Time
 	write := func(bufs *net.Buffers) (int64, error) {
-		// Move the deadline only occasionally, because each move costs a timer update.
+		// A write may block for up to maxLag. Move the deadline only occasionally, because each move
+		// costs a timer update.
 		if now := time.Now(); now.Sub(deadlineSetAt) > maxLag/6 {
 			deadlineSetAt = now
 			_ = conn.SetWriteDeadline(now.Add(maxLag))
