@@ -29,16 +29,15 @@ type bundle struct {
 	assets    map[string]*file // by name with hash: "watch-4F2A91CC.js"
 	plugins   []*file          // the output of plugins.mjs
 	// bootSource is the hash that allows the pages' inline boot script in the
-	// Content-Security-Policy. The field rendered caches pages with the instance's customization
-	// applied.
+	// Content-Security-Policy.
 	bootSource string
-	rendered   memo.Cache[pageKey, *renderedPage]
+	rendered   memo.Cache[pageKey, *renderedPage] // pages with the instance's customization applied
 }
 
 // file is an asset, a page in one language, or a file of the plugin runtime.
 type file struct {
-	*entry
-	assetNames map[string]string                 // by ID
+	*entry                                       // the file as the archive stores it
+	assetNames map[string]string                 // hashed names of all assets, by the ID that placeholders use
 	texts      func() (map[string]string, error) // nil unless the file is a page
 
 	once    sync.Once // guards the fields below

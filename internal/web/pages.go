@@ -42,15 +42,15 @@ func (h *Handler) resourcePage(name string, kind Kind) http.HandlerFunc {
 		if hasLinkPreview && h.opts.Metadata != nil {
 			head = h.opts.Metadata(r, kind, r.PathValue("ref"))
 		}
-		hasAdditions := head != "" || player.pushPath != "" || player.state != nil
+		hasAdditions := head != "" || player.pushPath != "" || player.stateElement != nil
 		if !hasAdditions {
 			h.servePage(w, r, name, http.StatusOK)
 			return
 		}
 		c := h.customize(r, head)
 		c.pushPath = player.pushPath
-		c.preload = player.pushPath != "" && mayPreload(player.status)
-		h.sendCustomized(w, r, h.localizedPage(w, r, name), c, player.state, http.StatusOK)
+		c.preload = player.pushPath != "" && mayPreload(player.playbackReply)
+		h.sendCustomized(w, r, h.localizedPage(w, r, name), c, player.stateElement, http.StatusOK)
 	}
 }
 
@@ -58,16 +58,16 @@ func (h *Handler) resourcePage(name string, kind Kind) http.HandlerFunc {
 type playerAdditions struct {
 	// pushPath is the endpoint from which the player receives media.
 	pushPath string
-	// state is an HTML element with API replies that the page would otherwise have to request.
-	state []byte
-	// status is one of those replies, the video's playback details. From it, mayPreload decides whether
-	// the page may request media early.
-	status []byte
+	// stateElement is an HTML element with API replies that the page would otherwise have to request.
+	stateElement []byte
+	// playbackReply is one of those replies, the video's playback details. From it, mayPreload decides
+	// whether the page may request media early.
+	playbackReply []byte
 }
 
 func (h *Handler) playerAdditions(r *http.Request) (p playerAdditions) {
 	if h.state != nil {
-		p.state, p.status = h.state.element(r, r.PathValue("ref"))
+		p.stateElement, p.playbackReply = h.state.element(r, r.PathValue("ref"))
 	}
 	if h.opts.PushPath != nil {
 		p.pushPath = h.opts.PushPath(r.Context(), r.PathValue("ref"))

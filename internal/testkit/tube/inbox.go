@@ -32,7 +32,7 @@ func (t *Tube) Key(ctx context.Context, name string, _ bool) (owner string, key 
 
 // serveInbox handles an inbox request.
 func (t *Tube) serveInbox(w http.ResponseWriter, r *http.Request) {
-	h, err := t.verify(r)
+	received, err := t.verify(r)
 	t.mu.Lock()
 	defer t.mu.Unlock()
 	if err != nil {
@@ -46,64 +46,64 @@ func (t *Tube) serveInbox(w http.ResponseWriter, r *http.Request) {
 	go func() {
 		defer close(done)
 		<-previous
-		t.process(h)
+		t.process(received)
 	}()
 	w.WriteHeader(http.StatusNoContent)
 }
 
 // process processes an activity like PeerTube's job queue.
-func (t *Tube) process(h ReceivedActivity) {
+func (t *Tube) process(received ReceivedActivity) {
 	var err error
-	h.Video, err = t.checkActivity(t.tb.Context(), h.Activity, h.Inbox)
+	received.Video, err = t.checkActivity(t.tb.Context(), received.Activity, received.Inbox)
 	t.mu.Lock()
 	defer t.mu.Unlock()
 	if err != nil {
 		t.faults = append(t.faults, err.Error())
 		return
 	}
-	if actor, ok := h.Activity.Object.Object.(*activitypub.Actor); ok && h.Activity.Type == activitypub.TypeUpdate {
+	if actor, ok := received.Activity.Object.Object.(*activitypub.Actor); ok && received.Activity.Type == activitypub.TypeUpdate {
 		t.actors[actor.ID] = actor // the only way to change a known key
 	}
-	t.received = append(t.received, h)
+	t.received = append(t.received, received)
 }
 
 // signedHeaders lists the headers that PeerTube signs and requires to be signed.
 var signedHeaders = []string{"(request-target)", "host", "date", "digest"}
 
 // verify verifies an inbox request's signatures as PeerTube does, and decodes its activity.
-func (t *Tube) verify(r *http.Request) (h ReceivedActivity, _ error) {
+func (t *Tube) verify(r *http.Request) (received ReceivedActivity, _ error) {
 	body, err := io.ReadAll(r.Body)
 	if err != nil {
-		return h, err
+		return received, err
 	}
 	v := httpsig.Verifier{Keys: t, Now: time.Now, Host: t.Host()}
 	signer, err := v.Verify(r.Context(), r, body)
 	if err != nil {
-		return h, fmt.Errorf("invalid signature on a request to %s: %w", r.URL.Path, err)
+		return received, fmt.Errorf("invalid signature on a request to %s: %w", r.URL.Path, err)
 	}
 	mismatch := fmt.Errorf("the signature's algorithm or headers differ from PeerTube's: %s", r.Header.Get("Signature"))
 	s, err := httpsig.ParseHeader(r.Header.Get("Signature"))
 	if err != nil {
-		return h, mismatch
+		return received, mismatch
 	}
 	if s.Algorithm != "rsa-sha256" || !slices.Equal(s.Names, signedHeaders) {
-		return h, mismatch
+		return received, mismatch
 	}
 	a, err := activitypub.DecodeActivity(body)
 	if err != nil {
-		return h, err
+		return received, err
 	}
 	if err := t.rules.Activity(a); err != nil {
-		return h, fmt.Errorf("%w: %s", err, body)
+		return received, fmt.Errorf("%w: %s", err, body)
 	}
 	if a.Actor != signer.Owner {
-		return h, fmt.Errorf("%s of %s is signed by %s", a.Type, a.Actor, signer.Owner)
+		return received, fmt.Errorf("%s of %s is signed by %s", a.Type, a.Actor, signer.Owner)
 	}
 	// PeerTube's followers verify a forwarded activity by the JSON-LD signature in its body, because
 	// the original HTTP signature does not reach them.
 	if isForwarded(a) {
 		if err := t.verifyBodySignature(r.Context(), signer.Owner, body); err != nil {
-			return h, fmt.Errorf("followers would reject this %s if it were forwarded: %w: %s", a.Type, err, body)
+			return received, fmt.Errorf("followers would reject this %s if it were forwarded: %w: %s", a.Type, err, body)
 		}
 	}
 	return ReceivedActivity{Activity: a, Inbox: r.URL.Path, At: time.Now()}, nil
@@ -111,7 +111,8 @@ func (t *Tube) verify(r *http.Request) (h ReceivedActivity, _ error) {
 
 // verifyBodySignature verifies an actor's JSON-LD signature in a document.
 func (t *Tube) verifyBodySignature(ctx context.Context, actor string, body []byte) error {
-	_, key, err := t.Key(ctx, actor, false)
+	const refresh = false
+	_, key, err := t.Key(ctx, actor, refresh)
 	if err != nil {
 		return err
 	}
@@ -119,7 +120,8 @@ func (t *Tube) verifyBodySignature(ctx context.Context, actor string, body []byt
 	if err != nil {
 		return err
 	}
-	return doc.Verify(key, 0)
+	const defaultMinKeyBits = 0
+	return doc.Verify(key, defaultMinKeyBits)
 }
 
 // isForwarded reports whether PeerTube forwards the activity to its followers unchanged. PeerTube

@@ -233,8 +233,9 @@ func (t *Tube) publish(name string, change func(*activitypub.VideoFacts)) *activ
 	v, err := t.Video(facts)
 	assert.NoError(t.tb, err)
 	t.ServeObject(v.ID, v)
+	const total, hasPages = 0, false
 	for _, collectionURL := range []string{v.Likes, v.Dislikes} {
-		t.ServeObject(collectionURL, t.Collection(collectionURL, 0, false))
+		t.ServeObject(collectionURL, t.Collection(collectionURL, total, hasPages))
 	}
 	return v
 }

@@ -30,8 +30,9 @@ import (
 	"shoal/internal/testkit/assert"
 )
 
-// Board is a simulated board with two system slots, A and B. Set its fields before Boot, and call
-// its methods from the test's goroutine.
+// Board is a simulated board with two system slots, A and B. It runs the helper, the system
+// service that installs updates. Set its fields before Boot, and call its methods from the test's
+// goroutine.
 type Board struct {
 	Socket string // path of the helper's socket
 	Dir    string // the helper's persistent directory
@@ -125,7 +126,7 @@ func (b *Board) StartHelper() {
 		Log: slog.New(slog.NewTextHandler(b.tb.Output(), nil)), Interfaces: b.Interfaces,
 	})
 	if errors.Is(err, update.ErrWrongSlot) {
-		return
+		return // the helper has requested a reboot into the other slot
 	}
 	assert.NoError(b.tb, err)
 	mux := http.NewServeMux()

@@ -18,7 +18,8 @@ const (
 	// maxRepeatedMessages is how many of a failed test's last messages the summary repeats. Cleanup
 	// functions log after the failure, so the last message is rarely the cause.
 	maxRepeatedMessages = 12
-	// maxRepeatedLines limits those of a test and all its failed subtests. Subtests come first.
+	// maxRepeatedLines limits the repeated messages of a test and its failed subtests together. The
+	// subtests' messages come first.
 	maxRepeatedLines = 60
 )
 
