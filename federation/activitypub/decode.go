@@ -29,8 +29,12 @@ func DecodeActivity(text []byte) (*Activity, error) {
 	return n.activity(0), nil
 }
 
+// maxActivityDepth limits the nesting of activities, as in Undo{Create{CacheFile}}. An activity at
+// this depth is decoded as an Other, without its object.
+const maxActivityDepth = 3
+
 // decode decodes n according to its type. The depth is the number of activities and collections
-// that enclose n. Activities may nest up to three levels deep, as in Undo{Create{CacheFile}}.
+// that enclose n, so it is 0 for the top-level document.
 func (n jsonObject) decode(depth int) Object {
 	switch kind := n.kind(); kind {
 	case TypeApplication, TypePerson, TypeGroup, TypeService, TypeOrganization:
@@ -61,7 +65,7 @@ func (n jsonObject) decode(depth int) Object {
 	case TypeCollection, TypePage, "Collection", "CollectionPage":
 		return n.collection(depth)
 	default:
-		if activityTypes[kind] && depth < 3 {
+		if activityTypes[kind] && depth < maxActivityDepth {
 			return n.activity(depth)
 		}
 		return &Other{Type: kind, ID: n.text("id")}
@@ -211,9 +215,10 @@ func (n jsonObject) collection(depth int) *Collection {
 	if n[key] != nil {
 		c.Items = []Item{}
 	}
+	isTopLevel := depth < 1
 	for _, v := range n.list(key) {
 		item := Item{ID: idOf(v)}
-		if o, ok := v.(map[string]any); ok && depth < 1 {
+		if o, ok := v.(map[string]any); ok && isTopLevel {
 			item.Object = jsonObject(o).decode(depth + 1)
 		}
 		if item.ID != "" {
@@ -249,7 +254,8 @@ func (n jsonObject) activity(depth int) *Activity {
 		}
 	}
 	a.Object.IDs, _ = n.ids("object")
-	// The list includes bare URLs, whereas children returns only the embedded objects.
+	// The property must have a single value (list), and that value must be an embedded object rather
+	// than a URL (children).
 	if embedded := n.children("object"); len(embedded) == 1 && len(n.list("object")) == 1 {
 		a.Object.Object = embedded[0].decode(depth + 1)
 	}

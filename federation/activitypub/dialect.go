@@ -66,6 +66,11 @@ func (d Dialect) Translate(o Object) Object {
 // markupStart matches the characters of a name that would begin a tag or a character reference.
 var markupStart = regexp.MustCompile(`<|&[#\w]+;`)
 
+// The functions below translate a copy of an object to the Standard dialect. An interaction policy
+// states what remote users may do without approval: postPolicy lets everyone quote, like, share and
+// reply, and actorPolicy lets everyone feature the actor in a collection. withConsentTerms adds the
+// policy's property names to the @context.
+
 func standardVideo(v Video) *Video {
 	// Mastodon puts the name into HTML as it is (status_parser.rb, processed_text). Other software
 	// shows it as text, so only what Mastodon would misread is escaped.
@@ -83,7 +88,8 @@ func standardNote(n Note) *Note {
 	if n.MediaType == Markdown {
 		n.Content, n.MediaType = TextToHTML(n.Content), ""
 	}
-	// A channel's post can be quoted. The author of a comment has not been asked.
+	// A Note that is not a reply is a channel's post, which may be quoted. A reply is a comment and
+	// gets no policy, because its author has not agreed to being quoted.
 	if n.InReplyTo == "" {
 		n.InteractionPolicy, n.Context = postPolicy, withConsentTerms(n.Context)
 	}
@@ -106,7 +112,8 @@ func standardActivity(a Activity) *Activity {
 		}
 	case TypeFlag:
 		// Mastodon makes a report for each account among the objects (activity/flag.rb), whereas
-		// PeerTube accepts only one URL. The first recipient is the reported account.
+		// PeerTube accepts only one URL. So add the reported account, which is the first recipient,
+		// unless it is already the object.
 		if len(a.To) > 0 && a.To[0] != a.Object.ID() {
 			a.Object = Target{IDs: []string{a.To[0], a.Object.ID()}}
 		}

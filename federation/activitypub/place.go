@@ -100,7 +100,9 @@ func parsePlace(kind Kind, path string) (Place, bool) {
 // letters, digits and the punctuation used in names, UUIDs and times.
 func isPlainSegment(s string) bool {
 	isForbidden := func(r rune) bool {
-		return (r < 'a' || r > 'z') && (r < 'A' || r > 'Z') && (r < '0' || r > '9') && !strings.ContainsRune("-_.:", r)
+		isLetter := r >= 'a' && r <= 'z' || r >= 'A' && r <= 'Z'
+		isDigit := r >= '0' && r <= '9'
+		return !isLetter && !isDigit && !strings.ContainsRune("-_.:", r)
 	}
 	return s != "" && s != "." && s != ".." && !strings.ContainsFunc(s, isForbidden)
 }

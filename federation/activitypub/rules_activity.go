@@ -2,7 +2,9 @@ package activitypub
 
 const (
 	maxReportLength = 3000 // characters in a report's text
-	// maxInstrumentLength is in bytes. The URL of an authorization contains the instrument's.
+	// maxInstrumentLength limits a request's instrument, in bytes. The instrument is the URL of the
+	// quoting post (QuoteRequest) or of the collection (FeatureRequest). It becomes part of the URL
+	// of the authorization that answers the request, so it must be well below maxURL.
 	maxInstrumentLength = 1000
 	statusCompleted     = "CompletedActionStatus"
 	interactionWatch    = TypeWatchAction // interactionType of a Counter of all viewers

@@ -9,6 +9,9 @@ import (
 const (
 	minSummaryLength = 3
 	maxSummaryLength = 1000
+
+	maxUsernameLength    = 120
+	maxDisplayNameLength = 120
 )
 
 // usernamePattern matches a valid preferredUsername.
@@ -27,7 +30,7 @@ func (r Rules) Actor(a *Actor, requestedURL string) error {
 	v.require(r.validURL(a.ID), "id")
 	v.require(requestedURL == "" || SameHost(a.ID, requestedURL), "id (host differs from the requested URL)")
 	v.require(r.validURL(a.Inbox) && SameHost(a.ID, a.Inbox), "inbox")
-	v.require(usernamePattern.MatchString(a.PreferredUsername) && len(a.PreferredUsername) <= 120, "preferredUsername")
+	v.require(usernamePattern.MatchString(a.PreferredUsername) && len(a.PreferredUsername) <= maxUsernameLength, "preferredUsername")
 	v.require(r.validOptionalURL(a.URL), "url")
 	v.require(r.validURL(a.PublicKey.ID) && SameHost(a.ID, a.PublicKey.ID), "publicKey.id")
 	v.require(a.PublicKey.Owner == a.ID, "publicKey.owner")
@@ -45,7 +48,7 @@ func (r Rules) Actor(a *Actor, requestedURL string) error {
 	if err := v.err(a); err != nil {
 		return err
 	}
-	a.Name = truncate(a.Name, 120)
+	a.Name = truncate(a.Name, maxDisplayNameLength)
 	if a.Name == "" {
 		a.Name = a.PreferredUsername
 	}

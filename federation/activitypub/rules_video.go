@@ -11,6 +11,9 @@ const (
 	maxTags          = 5
 	maxSubtitles     = 30
 	lastState        = 11 // the highest of PeerTube's video states
+
+	minVideoNameLength, maxVideoNameLength = 3, 120
+	minTagLength, maxTagLength             = 2, 30
 )
 
 // Video validates a video. If sourceURL is not empty, the video must be on the same host as that
@@ -21,7 +24,7 @@ func (r Rules) Video(o *Video, sourceURL string) error {
 	v.require(o.Type == TypeVideo, "type")
 	v.require(r.validURL(o.ID), "id")
 	v.require(sourceURL == "" || SameHost(o.ID, sourceURL), "id (host differs from the requested URL)")
-	v.require(lengthWithin(o.Name, 3, 120), "name")
+	v.require(lengthWithin(o.Name, minVideoNameLength, maxVideoNameLength), "name")
 	v.require(isUUID(o.UUID), "uuid")
 	v.require(isDuration(o.Duration), "duration")
 	v.require(o.Views != nil && *o.Views >= 0, "views")
@@ -60,7 +63,7 @@ func (r Rules) hasChannel(o *Video) bool {
 // (videos.ts, setRemoteVideoContent and related functions).
 func (r Rules) normalize(o *Video) {
 	o.URL = slices.DeleteFunc(o.URL, func(l Link) bool { return !r.validLink(l) })
-	o.Tag = slices.DeleteFunc(o.Tag, func(t Tag) bool { return t.Type != TypeHashtag || !lengthWithin(t.Name, 2, 30) })
+	o.Tag = slices.DeleteFunc(o.Tag, func(t Tag) bool { return t.Type != TypeHashtag || !lengthWithin(t.Name, minTagLength, maxTagLength) })
 	if len(o.Tag) > maxTags {
 		o.Tag = o.Tag[:maxTags]
 	}

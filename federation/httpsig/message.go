@@ -30,8 +30,8 @@ type messageSignature struct {
 	algorithm  string // "" if the signer has not named it
 	created    time.Time
 	expires    time.Time // zero if absent
-	components []string
-	parameters string // the value of the component "@signature-params"
+	components []string  // names of the signed headers, and of derived values such as "@method"
+	parameters string    // the value of the component "@signature-params"
 	value      []byte
 }
 
@@ -128,7 +128,8 @@ func (s *messageSignature) check(r *http.Request, body []byte, now time.Time) er
 	coversTarget := covers("@target-uri") || coversHost && coversPath
 	switch {
 	case s.algorithm != "" && s.algorithm != algorithmPKCS && s.algorithm != algorithmPSS:
-		// This is not ErrAlgorithm, because a sender tries another kind of signature only after a 401.
+		// Status maps ErrUnsigned to 401 and ErrAlgorithm to 400. A sender tries another kind of
+		// signature only after a 401.
 		return fmt.Errorf("%w: the algorithm must be %s or %s", ErrUnsigned, algorithmPKCS, algorithmPSS)
 	case !covers("@method") || !coversTarget:
 		return fmt.Errorf("%w: the signature does not cover the method and the target", ErrUnsigned)
@@ -153,9 +154,9 @@ func checkContentDigest(header http.Header, body []byte) error {
 	if err != nil {
 		return err
 	}
-	short, long := sha256.Sum256(body), sha512.Sum512(body)
+	sum256, sum512 := sha256.Sum256(body), sha512.Sum512(body)
 	found := false
-	for name, want := range map[string][]byte{"sha-256": short[:], "sha-512": long[:]} {
+	for name, want := range map[string][]byte{"sha-256": sum256[:], "sha-512": sum512[:]} {
 		got := byteSequence(digests, name)
 		if got != nil && subtle.ConstantTimeCompare(got, want) != 1 {
 			return ErrDigest
@@ -168,8 +169,8 @@ func checkContentDigest(header http.Header, body []byte) error {
 	return nil
 }
 
-// bases returns the signature bases (section 2.5) that the sender may have signed. There is one for
-// each scheme, because a proxy may have ended the sender's TLS connection.
+// bases returns the texts that the sender may have signed, which section 2.5 calls signature bases.
+// There is one for each scheme, because a proxy may have ended the sender's TLS connection.
 func (s *messageSignature) bases(r *http.Request) ([]string, error) {
 	var all []string
 	for _, scheme := range []string{"https", "http"} {
@@ -213,13 +214,15 @@ func component(r *http.Request, scheme, name string) (string, bool) {
 	return strings.Join(values, ", "), len(values) > 0
 }
 
-// verifies reports whether key has made the signature over the base.
+// verifies reports whether key has made the signature over the base. If the signer has named no
+// algorithm, it tries both.
 func (s *messageSignature) verifies(key *rsa.PublicKey, base string) bool {
-	short, long := sha256.Sum256([]byte(base)), sha512.Sum512([]byte(base))
-	if s.algorithm != algorithmPSS && rsa.VerifyPKCS1v15(key, crypto.SHA256, short[:], s.value) == nil {
+	sum256, sum512 := sha256.Sum256([]byte(base)), sha512.Sum512([]byte(base))
+	mayBePKCS, mayBePSS := s.algorithm != algorithmPSS, s.algorithm != algorithmPKCS
+	if mayBePKCS && rsa.VerifyPKCS1v15(key, crypto.SHA256, sum256[:], s.value) == nil {
 		return true
 	}
-	return s.algorithm != algorithmPKCS && rsa.VerifyPSS(key, crypto.SHA512, long[:], s.value, nil) == nil
+	return mayBePSS && rsa.VerifyPSS(key, crypto.SHA512, sum512[:], s.value, nil) == nil
 }
 
 // prepareMessage checks everything about an RFC 9421 signature that needs no key.

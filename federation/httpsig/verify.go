@@ -55,7 +55,7 @@ type claim struct {
 func (v *Verifier) Verify(ctx context.Context, r *http.Request, body []byte) (Signer, error) {
 	prepare := v.prepareDraft
 	if r.Header.Get("Signature-Input") != "" {
-		prepare = v.prepareMessage
+		prepare = v.prepareMessage // RFC 9421
 	}
 	c, err := prepare(r, body)
 	if err != nil {
@@ -65,14 +65,15 @@ func (v *Verifier) Verify(ctx context.Context, r *http.Request, body []byte) (Si
 	if err != nil {
 		return Signer{}, err
 	}
-	owner, key, err := v.lookupKey(ctx, name, host, false)
+	const allowCached, refresh = false, true
+	owner, key, err := v.lookupKey(ctx, name, host, allowCached)
 	if err != nil {
 		return Signer{}, err
 	}
 	if !c.verifies(key) {
 		// The signer may have replaced its key, so fetch the key again and retry if it has changed.
 		cachedKey := key
-		if owner, key, err = v.lookupKey(ctx, name, host, true); err != nil {
+		if owner, key, err = v.lookupKey(ctx, name, host, refresh); err != nil {
 			return Signer{}, err
 		}
 		if key.Equal(cachedKey) || !c.verifies(key) {
@@ -86,7 +87,7 @@ func (v *Verifier) Verify(ctx context.Context, r *http.Request, body []byte) (Si
 // identify a request, however its headers are spelled.
 func SignatureValue(r *http.Request) []byte {
 	if r.Header.Get("Signature-Input") == "" {
-		h, _ := new(Verifier).parseSignature(r)
+		h, _ := new(Verifier).parseSignature(r) // parsing uses none of the Verifier's fields
 		return h.Value
 	}
 	s, err := parseMessageSignature(r.Header)

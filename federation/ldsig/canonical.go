@@ -49,18 +49,18 @@ func canonicalHash(doc map[string]any) (sum [sha256.Size]byte, err error) {
 			err = fmt.Errorf("%w: panic during canonicalization: %v", ErrMalformed, r)
 		}
 	}()
-	embedded := embeddedContexts()
+	embedded := embeddedContexts() // the standard contexts that are compiled into the program
 	docContext, ok := doc["@context"]
 	if !ok {
 		return sum, fmt.Errorf("%w: missing @context", ErrContext)
 	}
-	active, err := embedded.parseContext(docContext)
+	parsedContext, err := embedded.parseContext(docContext)
 	if err != nil {
 		return sum, err
 	}
-	// An embedded proof (FEP-8b32) is signed with the rest of the document, and repeats the
-	// document's @context. checkNames rejects nested contexts, so remove the copy if it is
-	// identical.
+	// A "proof" is a second kind of signature (FEP-8b32). It is signed with the rest of the document,
+	// and repeats the document's @context. checkNames rejects nested contexts, so remove the copy if
+	// it is identical.
 	if proof, ok := doc["proof"].(map[string]any); ok && reflect.DeepEqual(proof["@context"], docContext) {
 		delete(proof, "@context")
 	}
@@ -70,9 +70,10 @@ func canonicalHash(doc map[string]any) (sum [sha256.Size]byte, err error) {
 		return sum, err
 	}
 	api := ld.NewJsonLdApi()
-	// Expand replaces each term with its full IRI. The empty arguments select a plain expansion
-	// from the top of the document.
-	expanded, err := api.Expand(active, "", doc, embedded.options, false, nil)
+	// Expand replaces each short property name with its IRI. It starts at the top of the document, so
+	// there is no enclosing property, index or type-scoped context (nil).
+	const enclosingProperty, insideIndex = "", false
+	expanded, err := api.Expand(parsedContext, enclosingProperty, doc, embedded.options, insideIndex, nil)
 	if err != nil {
 		return sum, fmt.Errorf("%w: %w", ErrUndefined, err)
 	}
@@ -233,6 +234,7 @@ func checkCoveredValue(v map[string]any) error {
 // isAbsoluteIRI reports whether iri is an absolute IRI that survives conversion to RDF.
 func isAbsoluteIRI(iri string) bool {
 	scheme, rest, ok := strings.Cut(iri, ":")
+	// The scheme "_" marks the name of a blank node. Any other scheme must look like a property name.
 	if !ok || rest == "" || scheme == "_" || !termPattern.MatchString(scheme) {
 		return false
 	}

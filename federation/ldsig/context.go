@@ -28,6 +28,10 @@ const (
 	maxTerms    = 256 // terms in all inline contexts together; a Mastodon actor has 40
 )
 
+// The second and third arguments of ld.Context.ExpandIri. With these values, it looks a term up in
+// the context, and does not treat it as a URL relative to the document.
+const relativeToDocument, asVocabulary = false, true
+
 // loader serves only the embedded contexts.
 type loader map[string]any
 
@@ -68,24 +72,23 @@ var embeddedContexts = sync.OnceValue(func() *contexts {
 	known.options.Format = "application/n-quads"
 	known.options.SafeMode = true
 	known.empty = ld.NewContext(nil, known.options)
-	parse := func(c *ld.Context, local any) *ld.Context {
-		next, err := c.Parse(local)
+	// extend returns c with the terms of another context, given by its URL or as a map.
+	extend := func(c *ld.Context, addition any) *ld.Context {
+		next, err := c.Parse(addition)
 		must(err)
 		return next
 	}
-	known.activityStreams = parse(known.empty, ActivityStreams)
-	known.withSecurity = parse(known.activityStreams, SecurityV1)
+	known.activityStreams = extend(known.empty, ActivityStreams)
+	known.withSecurity = extend(known.activityStreams, SecurityV1)
 	inline := map[string]any{}
 	for term, definition := range vocabulary {
 		var v any
 		must(json.Unmarshal([]byte(definition), &v))
 		inline[term] = v
 	}
-	all := parse(known.withSecurity, inline)
-	add := func(c *ld.Context, term string) {
-		// Expand the term as a vocabulary name (true), not as a URL relative to the document
-		// (false).
-		iri, err := c.ExpandIri(term, false, true, nil, nil)
+	withVocabulary := extend(known.withSecurity, inline)
+	recordIRI := func(c *ld.Context, term string) {
+		iri, err := c.ExpandIri(term, relativeToDocument, asVocabulary, nil, nil)
 		must(err)
 		known.add(term, iri)
 	}
@@ -94,13 +97,13 @@ var embeddedContexts = sync.OnceValue(func() *contexts {
 	for _, u := range []string{ActivityStreams, SecurityV1} {
 		for term := range docs[u].(map[string]any)["@context"].(map[string]any) {
 			if !strings.HasPrefix(term, "@") {
-				add(known.withSecurity, term)
-				add(parse(known.empty, u), term)
+				recordIRI(known.withSecurity, term)
+				recordIRI(extend(known.empty, u), term)
 			}
 		}
 	}
 	for term := range vocabulary {
-		add(all, term)
+		recordIRI(withVocabulary, term)
 	}
 	for term, iri := range alternativeIRIs {
 		known.add(term, iri)
@@ -168,10 +171,9 @@ func (c *contexts) parseContext(docContext any) (*ld.Context, error) {
 }
 
 // checkTerm checks that an inline term neither redefines a known term nor aliases a known IRI or
-// keyword.
+// keyword. The active context is the document's whole @context, parsed.
 func (c *contexts) checkTerm(active *ld.Context, term string) error {
-	// Expand the term as a vocabulary name (true), not as a URL relative to the document (false).
-	iri, err := active.ExpandIri(term, false, true, nil, nil)
+	iri, err := active.ExpandIri(term, relativeToDocument, asVocabulary, nil, nil)
 	if err != nil {
 		return fmt.Errorf("%w: %w", ErrContext, err)
 	}

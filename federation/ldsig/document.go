@@ -28,7 +28,7 @@ type Document struct {
 	Created time.Time // as claimed by the signature
 	Expires time.Time // zero for never; the caller must check it
 
-	options   string // the canonical statements about the signature
+	options   string // the signature's creator and times, as signed; see optionsQuads
 	signature []byte
 
 	content     map[string]any // without the signature; nil once hashed
@@ -152,12 +152,13 @@ func Sign(doc any, creator string, key *rsa.PrivateKey, now time.Time) ([]byte, 
 	if !isValidCreator(creator) {
 		return nil, fmt.Errorf("sign document: invalid creator %q", creator)
 	}
-	sum, err := canonicalHash(content)
+	contentHash, err := canonicalHash(content)
 	if err != nil {
 		return nil, fmt.Errorf("sign document: %w", err)
 	}
 	created := now.UTC().Format("2006-01-02T15:04:05.000Z")
-	sum = hashToSign(optionsQuads(creator, created, ""), sum)
+	const noExpiry = ""
+	sum := hashToSign(optionsQuads(creator, created, noExpiry), contentHash)
 	value, err := rsa.SignPKCS1v15(nil, key, crypto.SHA256, sum[:])
 	if err != nil {
 		return nil, fmt.Errorf("sign document for %s: %w", creator, err)
@@ -177,15 +178,16 @@ func Sign(doc any, creator string, key *rsa.PrivateKey, now time.Time) ([]byte, 
 	return append(out, '}'), nil
 }
 
-// optionsQuads returns the signature options as N-Quads. The result is already canonical, because
-// it describes one node with sorted statements. The expiry time may be "", because only Mastodon
-// sets it.
+// optionsQuads returns a signature's options, which are its creator and times, in the form that is
+// hashed. That form is N-Quads: one line per statement, with a subject, a property and a value. The
+// result is already canonical, because the lines are sorted and their only subject has the
+// canonical name _:c14n0. The expiry time may be "", because only Mastodon sets it.
 func optionsQuads(creator, created, expires string) string {
-	const typed = `"^^<http://www.w3.org/2001/XMLSchema#dateTime> .` + "\n"
-	quads := `_:c14n0 <http://purl.org/dc/terms/created> "` + created + typed +
+	const dateTimeSuffix = `"^^<http://www.w3.org/2001/XMLSchema#dateTime> .` + "\n"
+	quads := `_:c14n0 <http://purl.org/dc/terms/created> "` + created + dateTimeSuffix +
 		`_:c14n0 <http://purl.org/dc/terms/creator> <` + creator + "> .\n"
 	if expires != "" {
-		quads += `_:c14n0 <https://w3id.org/security#expiration> "` + expires + typed
+		quads += `_:c14n0 <https://w3id.org/security#expiration> "` + expires + dateTimeSuffix
 	}
 	return quads
 }
