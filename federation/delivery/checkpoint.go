@@ -8,8 +8,9 @@ import "time"
 // has changed since it was last put into a checkpoint.
 
 // uncommittedSince returns the time of the oldest uncommitted change, or the zero time if there is
-// none. The urgent result is true if delivery to a host is blocked until the next checkpoint.
-func (s *scheduler) uncommittedSince() (since time.Time, urgent bool) {
+// none. The blocksDelivery result is true if a host gets nothing until the next checkpoint has
+// stored the first cursor of a new inbox.
+func (s *scheduler) uncommittedSince() (since time.Time, blocksDelivery bool) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	return s.dirtySince, s.uncommittedInboxes > 0
@@ -75,6 +76,7 @@ func (cp *checkpoint) addCursor(in *inbox) (full bool) {
 
 // addFailure adds the failure state of a host or inbox to the checkpoint if that state has changed.
 // It returns true if the checkpoint has no room for the state.
+// An urgent host or inbox is retried sooner (see addHostProgress).
 func (cp *checkpoint) addFailure(subject string, failure *failureState, urgent bool, now time.Time) (full bool) {
 	switch {
 	case !failure.dirty:
@@ -97,7 +99,8 @@ func (cp *checkpoint) addFailure(subject string, failure *failureState, urgent b
 }
 
 // finishCheckpoint records whether cp was committed. If the commit failed, the contents of cp are
-// included in a later checkpoint.
+// included in a later checkpoint. Seen holds the cursors, and Failing the failure states. See
+// takeCheckpoint for Left, Letters and Well.
 func (s *scheduler) finishCheckpoint(cp *checkpoint, committed bool, now time.Time) {
 	s.mu.Lock()
 	defer s.mu.Unlock()

@@ -65,8 +65,8 @@ type leader struct {
 
 	// signLock allows one signature at a time. Each signature takes 6 ms of CPU time on a Raspberry
 	// Pi-class board, and live streams need the other cores.
-	signLock     chan struct{}
-	renderFailed atomic.Bool // the last message failed to render
+	signLock           chan struct{}
+	localFailureLogged atomic.Bool // localFailure has logged an error, and nothing was sent since
 
 	mu                            sync.Mutex
 	workerCount, unhealthyWorkers int // active workers, and how many of them serve unhealthy hosts
@@ -95,7 +95,7 @@ func (d *Delivery) lead(ctx context.Context) {
 	tick, stateChanges := retry.NewTicker(pollInterval), state.Changes(ctx, d.o.Facts)
 	pollIsDue := true
 	for {
-		changed := d.o.Leader.Changed()
+		leaderChanged := d.o.Leader.Changed()
 		if ctx.Err() != nil {
 			return
 		}
@@ -124,7 +124,7 @@ func (d *Delivery) lead(ctx context.Context) {
 			// Discard the ticks that were missed while idle. The poll follows at the next tick.
 			tick.Skip()
 		case <-l.wake:
-		case <-changed:
+		case <-leaderChanged:
 		case <-ctx.Done():
 		}
 	}
@@ -323,13 +323,13 @@ func (l *leader) removeFollowers(ctx context.Context, inbox string) error {
 // cursor to be committed.
 func (l *leader) maybeCheckpoint(ctx context.Context) {
 	now := time.Now()
-	since, urgent := l.scheduler.uncommittedSince()
+	since, blocksDelivery := l.scheduler.uncommittedSince()
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	if since.IsZero() || l.checkpointing || now.Sub(l.lastCheckpoint) < checkpointInterval {
 		return
 	}
-	if !urgent && l.o.Now().Sub(since) < checkpointInterval {
+	if !blocksDelivery && l.o.Now().Sub(since) < checkpointInterval {
 		return
 	}
 	l.checkpointing, l.lastCheckpoint = true, now
@@ -345,12 +345,13 @@ func (l *leader) maybeCheckpoint(ctx context.Context) {
 	})
 }
 
+// commitCheckpoint saves a batch of the uncommitted progress in the replicated state.
 func (l *leader) commitCheckpoint(ctx context.Context) error {
 	cp := l.scheduler.takeCheckpoint(l.o.Now())
 	if !l.o.Leader.Leads() {
 		// The next leader may already be repeating these direct activities. Deleting them now would
 		// make it stop halfway, for example after a Follow but before its Undo.
-		cp.Letters = nil
+		cp.Letters = nil // the IDs of the finished direct activities, which the checkpoint deletes
 	}
 	_, err := l.o.Proposer.Propose(ctx, cp)
 	l.scheduler.finishCheckpoint(&cp, err == nil, l.o.Now())

@@ -41,7 +41,7 @@ const (
 type rekeying struct {
 	seq          int64    // identifies the latest replacement of the key
 	actors       []string // names of the actors for which the inbox has yet to accept the new key
-	offered      int      // how many of them this round has announced with the old keys
+	offered      int      // how many of them this round has offered
 	failedRounds int
 	accepted     bool // the inbox has accepted the new key, which ends any earlier failure
 }
@@ -82,7 +82,7 @@ func (l *leader) rekey(ctx context.Context, work *item) (r result, done bool) {
 }
 
 // offerKey sends each actor's Update, signed with the old keys. A refusal is not a failure, because
-// the inbox may have the new key already.
+// the inbox may have the new key already. The result makes the scheduler retry the item later.
 func (l *leader) offerKey(ctx context.Context, work *item, retired []catalog.RetiredKey) result {
 	var keys []*rsa.PrivateKey
 	for _, k := range retired {
@@ -98,8 +98,8 @@ func (l *leader) offerKey(ctx context.Context, work *item, retired []catalog.Ret
 			}
 		}
 	}
-	// Nothing has failed. This outcome only pauses the host, so that it can apply the Updates
-	// before confirmKey tests the new key.
+	// Nothing has failed. outcomeLocalError is used because it pauses the host without recording a
+	// failure. The host can then apply the Updates before confirmKey tests the new key.
 	return result{outcome: outcomeLocalError, minRetryDelay: keyUpdateDelay}
 }
 
@@ -219,15 +219,15 @@ func (l *leader) deleteUnusedKeys(ctx context.Context) error {
 	if len(retired) == 0 {
 		return nil
 	}
-	var slowest int64 // the lowest cursor of all inboxes
+	var lowestCursor int64 // of all inboxes; MaxInt64 if there are none
 	err = l.o.Facts.Read(ctx, func(q state.Querier) error {
-		return q.QueryRowContext(ctx, `SELECT coalesce(min(seen), ?) FROM delivery_inbox`, int64(math.MaxInt64)).Scan(&slowest)
+		return q.QueryRowContext(ctx, `SELECT coalesce(min(seen), ?) FROM delivery_inbox`, int64(math.MaxInt64)).Scan(&lowestCursor)
 	})
 	if err != nil {
 		return fmt.Errorf("read cursors: %w", err)
 	}
 	for _, key := range retired {
-		if key.Seq > slowest {
+		if key.Seq > lowestCursor {
 			break
 		}
 		if err := l.secrets.DeleteRetiredKey(ctx, key.Seq); err != nil {

@@ -30,11 +30,12 @@ const (
 	retryTimeout    = 2 * time.Second
 )
 
-// pausedCondition selects the failure records of host ?1 and its inboxes that are not due at time
-// ?2. An empty host selects the records of all hosts. The range comparisons match the URLs below
-// the host, because '0' is the character after '/'. The "subject" column holds a host name or an
-// inbox URL, and "next" is the time of the next attempt.
-const pausedCondition = `next > ?2 AND (?1 IN ('', subject)
+// inBackoffCondition selects the failure records of host ?1 and its inboxes whose next attempt
+// ("next") is after time ?2. The "subject" column holds a host name or an inbox URL.
+//
+// The IN clause matches the host's own record, or every record if ?1 is empty. The two ranges match
+// the URLs that start with the host and a slash, because '0' is the character after '/'.
+const inBackoffCondition = `next > ?2 AND (?1 IN ('', subject)
 	OR subject > 'https://' || ?1 || '/' AND subject < 'https://' || ?1 || '0'
 	OR subject > 'http://' || ?1 || '/' AND subject < 'http://' || ?1 || '0')`
 
@@ -47,7 +48,7 @@ type retryHost struct {
 func (retryHost) Kind() string { return "delivery.retry/1" }
 
 func (r retryHost) Apply(tx *state.Tx) (any, error) {
-	_, err := tx.Exec(`UPDATE delivery_trouble SET next = ?2 WHERE `+pausedCondition, r.Host, tx.Now().UnixMilli())
+	_, err := tx.Exec(`UPDATE delivery_trouble SET next = ?2 WHERE `+inBackoffCondition, r.Host, tx.Now().UnixMilli())
 	return nil, err
 }
 
@@ -62,7 +63,7 @@ func (d *Delivery) Retry(ctx context.Context, host string) error {
 // retry is like Retry, and also reports whether the host or one of its inboxes was in backoff.
 func (d *Delivery) retry(ctx context.Context, host string) (inBackoff bool, err error) {
 	err = d.o.Facts.Read(ctx, func(q state.Querier) error {
-		query := `SELECT EXISTS (SELECT 1 FROM delivery_trouble WHERE ` + pausedCondition + `)`
+		query := `SELECT EXISTS (SELECT 1 FROM delivery_trouble WHERE ` + inBackoffCondition + `)`
 		return q.QueryRowContext(ctx, query, host, d.o.Now().UnixMilli()).Scan(&inBackoff)
 	})
 	if err != nil {
@@ -179,7 +180,8 @@ func (s *scheduler) oldestFailingCursor() (seen int64, ok bool) {
 		inboxFailure, hostFailure := &in.failure, &in.host.failure
 		isFailing := inboxFailure.failures+hostFailure.failures > 0
 		isLost := inboxFailure.lost || hostFailure.lost
-		if in.subscribed && isFailing && !isLost && (!ok || in.seen < seen) {
+		isLowestSoFar := !ok || in.seen < seen
+		if in.subscribed && isFailing && !isLost && isLowestSoFar {
 			seen, ok = in.seen, true
 		}
 	}

@@ -83,7 +83,8 @@ type inbox struct {
 	subscribed bool  // it receives public changes
 	seen       int64 // its cursor: the last change log entry that it has received
 	// caughtUpSeq is the value of seen when the inbox was last fully caught up. The inbox may have
-	// missed later entries, because a subject moves to the end of the log when it changes.
+	// missed an entry between the two, because a video's entry moves to the end of the log when the
+	// video changes.
 	caughtUpSeq int64
 	committed   bool    // a cursor is committed, though it may be stale
 	dirty       bool    // the cursor needs to be committed
@@ -93,7 +94,7 @@ type inbox struct {
 	refusals           [2]int
 	skipForwardedUntil time.Time // the inbox gets no forwarded activities before this time
 	lastTurn           uint64    // value of scheduler.turns when it was last served
-	rekeying           rekeying
+	rekeying           rekeying  // progress in announcing a replaced signing key; see rekey.go
 }
 
 // item is one unit of delivery work. If directID is set, the item is the direct activity with that
@@ -107,8 +108,8 @@ type item struct {
 	cursor        int64
 	caughtUpSeq   int64
 	logPosition   int64
-	skipForwarded bool // skip forwarded activities
-	rekeying      *rekeying
+	skipForwarded bool      // skip forwarded activities
+	rekeying      *rekeying // not a copy: the worker updates the inbox's own value
 }
 
 // refusalIndex returns the item's index in inbox.refusals: 0 for a change log entry, and 1 for a
@@ -137,7 +138,9 @@ func (s *scheduler) load(cursors []cursor, direct []directActivity, failures map
 	}
 	for subject, failure := range failures {
 		// Time past the scheduled attempt does not count as failing, because nothing was tried.
-		failure.lost = min(now.Sub(failure.failingSince), failure.nextAt.Sub(failure.failingSince)) >= lostAfter
+		failingUntilNow := now.Sub(failure.failingSince)
+		failingUntilNextAttempt := failure.nextAt.Sub(failure.failingSince)
+		failure.lost = min(failingUntilNow, failingUntilNextAttempt) >= lostAfter
 		switch h, in := s.hosts[subject], s.inboxes[subject]; {
 		case h != nil:
 			h.failure = failure
@@ -180,9 +183,9 @@ func (s *scheduler) refresh(audience []follows.Receiver, direct []directActivity
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	s.logPosition = logEnd
-	for _, l := range direct {
-		in := s.ensureInbox(l.inbox)
-		in.direct = append(in.direct, l.id)
+	for _, activity := range direct {
+		in := s.ensureInbox(activity.inbox)
+		in.direct = append(in.direct, activity.id)
 	}
 	inAudience := make(map[string]bool, len(audience))
 	for _, r := range audience {
@@ -308,7 +311,7 @@ func (s *scheduler) dueInbox(h *host, now time.Time) *inbox {
 		if in.subscribed && !in.committed {
 			return nil
 		}
-		urgent := s.missesStream(in)
+		urgent := s.missesStream(in) // an inbox that is missing a running stream is retried sooner
 		inBackoff := tooEarly(now, h.failure.nextAttempt(urgent)) || tooEarly(now, in.failure.nextAttempt(urgent))
 		if in.pending(s.logPosition) && !inBackoff && (best == nil || in.lastTurn < best.lastTurn) {
 			best = in

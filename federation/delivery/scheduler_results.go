@@ -8,6 +8,7 @@ import (
 // This file updates the scheduler after a delivery. An inbox's cursor (seen) is its position in the
 // change log, and a direct activity is a message for that inbox only. A host or inbox is lost when it
 // has failed for a week (lostAfter). An extra attempt is a retry before the backoff has ended.
+// A forwarded activity was written on another instance, which the recipient may have to contact.
 // markDirty makes the next checkpoint save the change in the replicated state.
 
 // recordResult records the result of a delivery. The lost result is true if the host or inbox has
@@ -20,8 +21,9 @@ func (s *scheduler) recordResult(h *host, work item, res result, now time.Time) 
 	if res.responded {
 		s.recordResponse(now)
 	}
-	// A forwarded activity may be slow because the recipient contacts a third party, so it does not
-	// mark the host as slow. The inbox is spared forwarded activities for a while instead.
+	// A forwarded activity may be slow because the recipient contacts its author, so it does not
+	// mark the host as slow. The inbox is spared forwarded activities for a while instead. The
+	// elapsed time is 0 if the result has no response time.
 	if res.elapsed > 0 && !res.forwarded {
 		h.slow = res.elapsed > slowThreshold
 	}
@@ -44,7 +46,8 @@ func (s *scheduler) recordResult(h *host, work item, res result, now time.Time) 
 		s.recordSuccess(&h.failure, now) // the host has responded; only the inbox has failed
 		// The inbox counts as deleted only if the previous failure was a 410 too, and the full
 		// retry delay has passed since then.
-		deleted = !isExtraAttempt && in.failure.failures > 0 && in.failure.error == res.error
+		wasGoneBefore := in.failure.failures > 0 && in.failure.error == res.error
+		deleted = wasGoneBefore && !isExtraAttempt
 		lost = in.failure.recordFailure(now, res.error, lostRetryInterval, s.random())
 		s.dropDirect(in, now)
 	case outcomeRefused:

@@ -110,7 +110,7 @@ func (l *leader) deliverNextChange(ctx context.Context, work *item) result {
 	}
 	// The entry for a key replacement has no messages, because rekey has sent them. If the inbox
 	// accepted the new key, count that as a response, which ends any earlier failure.
-	r := result{responded: isKeyChange && work.rekeying.accepted}
+	r := result{responded: isKeyChange && work.rekeying.accepted} // the zero outcome is outcomeDone
 	for _, m := range all {
 		if m, ok := work.messageToSend(m); ok {
 			elapsed := r.elapsed
@@ -139,10 +139,14 @@ func (i *item) messageToSend(m publish.Message) (publish.Message, bool) {
 // of the log before the inbox was served, or a response may have been lost. Unless the inbox
 // certainly knows the subject, it gets both the creation and the later changes, without duplicates.
 // A deletion is always sent.
+//
+// An entry has three log positions: First is where its subject first became public, Since is where
+// it last became public (unless it is Gone, which means withdrawn), and Seq is its latest change.
 func (l *leader) messages(ctx context.Context, work *item, change catalog.News) (all []publish.Message, err error) {
+	const forNewSubject, forKnownSubject = true, false
 	// The subject became public after the inbox was last caught up, so the inbox may not know it.
 	if change.Since > work.caughtUpSeq && !change.Gone {
-		all, err = l.renderer.render(ctx, change, true) // for an inbox that does not know the subject
+		all, err = l.renderer.render(ctx, change, forNewSubject)
 		if err != nil {
 			return all, err
 		}
@@ -152,12 +156,13 @@ func (l *leader) messages(ctx context.Context, work *item, change catalog.News) 
 		}
 	}
 	// Add the messages for an inbox that already knows the subject.
-	updates, err := l.renderer.render(ctx, change, false)
+	updates, err := l.renderer.render(ctx, change, forKnownSubject)
 	all = slices.Clip(all) // the slice is shared with the cache
+	isCertainlyNew := change.Since > work.cursor && !change.Gone
 	for _, m := range updates {
-		// Mastodon would show the news about a stream as more posts, beside the video that it has
-		// only just received.
-		if m.StandardOnly && change.Since > work.cursor && !change.Gone {
+		// StandardOnly messages are posts about a video, for software such as Mastodon. An inbox that
+		// is only now getting the video itself would show them as additional posts.
+		if m.StandardOnly && isCertainlyNew {
 			continue
 		}
 		if !slices.ContainsFunc(all, func(msg publish.Message) bool { return bytes.Equal(msg.Body, m.Body) }) {
@@ -179,7 +184,7 @@ func (l *leader) localFailure(ctx context.Context, err error) result {
 	if errors.Is(err, errNotReady) {
 		return result{outcome: outcomeLocalError, minRetryDelay: pollInterval}
 	}
-	if ctx.Err() == nil && !l.renderFailed.Swap(true) {
+	if ctx.Err() == nil && !l.localFailureLogged.Swap(true) {
 		l.o.Log.Warn("failed to render activity; retrying", "error", err)
 	}
 	return result{outcome: outcomeLocalError, minRetryDelay: localRetryDelay}
@@ -214,17 +219,17 @@ func (l *leader) sendSigned(ctx context.Context, inbox string, m publish.Message
 	if ctx.Err() != nil {
 		return result{outcome: outcomeLocalError}
 	}
-	timedOut := forwarded && errors.Is(err, context.DeadlineExceeded)
+	forwardTimedOut := forwarded && errors.Is(err, context.DeadlineExceeded)
 	// A signing error is a local failure. The exception is a forwarded activity whose timeout
 	// expired while it waited for signLock, which is handled like any other timeout below.
 	var signErr signError
-	if errors.As(err, &signErr) && !timedOut {
+	if errors.As(err, &signErr) && !forwardTimedOut {
 		return l.localFailure(ctx, err)
 	}
-	l.renderFailed.Store(false) // lets localFailure log the next failure
+	l.localFailureLogged.Store(false) // lets localFailure log the next failure
 	r := classify(err)
-	refused := forwarded && r.responded && err != nil
-	if timedOut || refused {
+	forwardRefused := forwarded && r.responded && err != nil
+	if forwardTimedOut || forwardRefused {
 		r = result{} // a failed forward counts as done, so that it is not retried
 	}
 	r.elapsed, r.forwarded = time.Since(start), forwarded

@@ -68,13 +68,13 @@ func (l *leader) sendViewerCounts(ctx context.Context, sent map[string]countedSt
 	if err != nil {
 		return // retried at the next tick
 	}
-	current := map[string]countedStream{}
-	var posts []func()
+	current := map[string]countedStream{} // the running streams that have viewers now
+	var senders []func()
 	for i := range streams {
 		v := &streams[i]
 		viewers, last := l.o.Viewers(v.UUID), sent[v.UUID]
 		switch {
-		case viewers == 0: // the next loop sends the zero, if it is needed
+		case viewers == 0: // the loop over sent, below, sends the zero if it is needed
 		case time.Since(last.sentAt) < countInterval-countPollInterval/2:
 			// The last count is recent. Half a poll interval of tolerance keeps a tick that comes
 			// slightly early from delaying the next count by a whole poll.
@@ -86,31 +86,31 @@ func (l *leader) sendViewerCounts(ctx context.Context, sent map[string]countedSt
 				follows: []string{activitypub.InstanceName, v.Channel.Name, v.Channel.Account.Name},
 				sentAt:  time.Now(),
 			}
-			posts = append(posts, l.viewerCountSenders(ctx, v.UUID, current[v.UUID], viewers)...)
+			senders = append(senders, l.viewerCountSenders(ctx, v.UUID, current[v.UUID], viewers)...)
 		}
 	}
 	// Send a zero for each stream that has ended or has lost its last viewer.
 	for uuid, v := range sent {
 		if _, ok := current[uuid]; !ok {
-			posts = append(posts, l.viewerCountSenders(ctx, uuid, v, 0)...)
+			senders = append(senders, l.viewerCountSenders(ctx, uuid, v, 0)...)
 			delete(sent, uuid)
 		}
 	}
 	maps.Copy(sent, current)
-	runCountPosts(ctx, posts)
+	runCountSenders(ctx, senders)
 }
 
-// runCountPosts runs the functions, countWorkers at a time, and waits for them. It skips those that
+// runCountSenders runs the functions, countWorkers at a time, and waits for them. It skips those that
 // have not started when ctx ends.
-func runCountPosts(ctx context.Context, posts []func()) {
+func runCountSenders(ctx context.Context, senders []func()) {
 	var tasks sync.WaitGroup
 	slots := make(chan struct{}, countWorkers)
-	for _, post := range posts {
+	for _, send := range senders {
 		slots <- struct{}{}
 		tasks.Go(func() {
 			defer func() { <-slots }()
 			if ctx.Err() == nil {
-				post()
+				send()
 			}
 		})
 	}
@@ -118,7 +118,7 @@ func runCountPosts(ctx context.Context, posts []func()) {
 }
 
 // viewerCountSenders returns one function per follower inbox that sends a stream's viewer count.
-func (l *leader) viewerCountSenders(ctx context.Context, uuid string, stream countedStream, viewers int) (posts []func()) {
+func (l *leader) viewerCountSenders(ctx context.Context, uuid string, stream countedStream, viewers int) (senders []func()) {
 	inboxes := l.scheduler.followerInboxes(stream.follows)
 	if len(inboxes) == 0 {
 		return nil
@@ -127,15 +127,16 @@ func (l *leader) viewerCountSenders(ctx context.Context, uuid string, stream cou
 	recipients := []string{activitypub.Public, activitypub.Followers(instance), activitypub.Followers(l.o.At.Channel(stream.channel))}
 	builder := activitypub.Builder{At: l.o.At}
 	expires := l.o.Now().Add(countLifetime)
-	// The second and third arguments only make up the activity's ID. A total has no single viewer,
-	// so the stream's UUID takes the place of the viewer's ID.
-	counter := builder.ViewCounter(l.o.At.Video(uuid), strconv.FormatInt(stream.id, 10), uuid, int64(viewers), expires, recipients...)
+	// These two only make up the activity's ID. A total has no single viewer, so the stream's UUID
+	// takes the place of the viewer's ID.
+	videoNumber, viewerID := strconv.FormatInt(stream.id, 10), uuid
+	counter := builder.ViewCounter(l.o.At.Video(uuid), videoNumber, viewerID, int64(viewers), expires, recipients...)
 	body, err := activitypub.Encode(counter)
 	if err != nil {
 		return nil
 	}
 	for _, inbox := range inboxes {
-		posts = append(posts, func() { l.send(ctx, inbox, publish.Message{Actor: instance, Body: body}) })
+		senders = append(senders, func() { l.send(ctx, inbox, publish.Message{Actor: instance, Body: body}) })
 	}
-	return posts
+	return senders
 }

@@ -19,7 +19,8 @@ type Message struct {
 	Body   []byte
 	Except string // for a forwarded activity, its origin host, which does not receive it
 
-	// Standard, unless it is nil, replaces Body for recipients of the activitypub.Standard dialect.
+	// Standard, unless it is nil, replaces Body for recipients of the activitypub.Standard dialect,
+	// which is for software other than PeerTube and Shoal, such as Mastodon.
 	Standard []byte
 	// StandardOnly is set if only those recipients get the message.
 	StandardOnly bool
@@ -54,8 +55,9 @@ func (m Message) In(dialect activitypub.Dialect) (Message, bool) {
 // Tell waits up to 0.5 s for the change to reach all nodes. If no other change is pending, it waits
 // up to 3 s for an actor or playlist to stop changing.
 func (p *Publisher) Tell(ctx context.Context, change catalog.News, cursor int64) ([]Message, error) {
-	// The entry's Video field names its subject, which may also be an actor or a playlist.
+	// Since is the log position from which an inbox may know the subject: where it became public.
 	inboxKnowsSubject := change.Since <= cursor
+	// The entry's Video field names its subject, which may also be an actor or a playlist.
 	if change.Video == catalog.KeyChange {
 		return nil, nil // package delivery announces the new key before all other entries
 	}
@@ -109,7 +111,8 @@ func (p *Publisher) videoMessages(ctx context.Context, change catalog.News, inbo
 	}
 	batch.addLivePost()
 	// Mastodon shows a video only once, even if it has deleted it since. A video that returns, or a
-	// replay that has its stream's ID, therefore needs a separate post.
+	// replay that has its stream's ID, therefore needs a separate post. First is the log position
+	// of the video's first publication, and Since is that of its latest.
 	isPublicAgain := !inboxKnowsSubject && change.First < change.Since
 	replacesKnownStream := replacesStream && inboxKnowsSubject
 	if isPublicAgain || replacesKnownStream {
@@ -192,7 +195,8 @@ type messageBatch struct {
 }
 
 // add encodes an activity as a message for the followers of the named local actors. The err
-// argument is the error, if any, from building the activity.
+// argument is the error, if any, from building the activity. With an error, a may be nil, and add
+// only records the error.
 func (b *messageBatch) add(a *activitypub.Activity, err error, locals ...string) {
 	if b.err != nil {
 		return
@@ -254,12 +258,13 @@ func (b *messageBatch) addUpdate(change catalog.News) {
 	if b.err != nil {
 		return
 	}
-	// Mastodon edits a post only if its "updated" time has advanced, but a new start time does not
-	// change the video's Updated. The Standard dialect therefore gets the current time.
+	// Mastodon edits a post only if its "updated" time has advanced, but rescheduling a stream does
+	// not change the video's Updated. The Standard dialect therefore gets the current time.
 	o.Updated = activitypub.At(b.publisher.now())
 	a, b.err = b.publisher.build.Update(a.Actor, o, o.Updated.Time)
 	if b.err == nil {
-		b.messages[len(b.messages)-1].Standard, b.err = activitypub.Encode(activitypub.Standard.Translate(a))
+		justAdded := &b.messages[len(b.messages)-1]
+		justAdded.Standard, b.err = activitypub.Encode(activitypub.Standard.Translate(a))
 	}
 }
 

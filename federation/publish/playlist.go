@@ -27,11 +27,11 @@ func (p *Publisher) playlistMessages(ctx context.Context, change *catalog.News, 
 	if err != nil {
 		return nil, catalog.IgnoreNotFound(mapNotFound(err))
 	}
-	latest, err := p.debounce(ctx, change, list.Updated)
+	isLatestEntry, err := p.debounce(ctx, change, list.Updated)
 	if err != nil {
 		return nil, err
 	}
-	if !latest {
+	if !isLatestEntry {
 		return nil, nil // the playlist has changed again, and a later entry announces that
 	}
 	o, err := p.Playlist(ctx, uuid)
@@ -92,7 +92,9 @@ func (p *Publisher) Playlist(ctx context.Context, uuid string) (*activitypub.Pla
 	// The playlist's image is the small thumbnail of its first video, if that video is local and
 	// visible.
 	if v, err := p.playlistVideo(ctx, list.First); err == nil && v.Remote == nil {
-		input.Picture = &activitypub.Image{URL: p.absoluteURL(links.Thumbnail(&v, false)), MediaType: "image/jpeg", Width: 280, Height: 157}
+		const smallSize = false
+		thumbnail := p.absoluteURL(links.Thumbnail(&v, smallSize))
+		input.Picture = &activitypub.Image{URL: thumbnail, MediaType: "image/jpeg", Width: 280, Height: 157}
 	}
 	return p.build.Playlist(input), nil
 }
@@ -117,15 +119,16 @@ func (p *Publisher) PlaylistVideos(ctx context.Context, uuid string, start, coun
 	if err != nil {
 		return nil, 0, err
 	}
-	all, err := p.playlists.Videos(ctx, list.ID, start, count)
-	for _, e := range all {
+	// If this query fails, its error is returned at the end.
+	elements, err := p.playlists.Videos(ctx, list.ID, start, count)
+	for _, e := range elements {
 		if _, err := p.playlistVideo(ctx, e.Video); err == nil {
 			ids = append(ids, p.At().PlaylistElement(uuid, strconv.FormatInt(e.ID, 10)))
 		} else if !isNotFound(err) {
 			return nil, 0, err
 		}
 	}
-	return ids, list.Videos, err
+	return ids, list.Videos, err // Videos is the number of elements
 }
 
 // PlaylistElement builds the object for a playlist entry, or returns catalog.ErrNotFound.

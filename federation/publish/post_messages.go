@@ -15,9 +15,13 @@ import (
 // remote instances are notified. Their messages accompany the entries of their video instead, and
 // recipients ignore those that bring nothing new.
 
-// editedPosts is how many of a stream's latest posts are kept up to date. One is not enough, because the
-// entry for the end of a broadcast can be replaced by the one for the next start before an inbox gets it.
-const editedPosts = 3
+// maxEditedPosts is how many of a stream's latest posts are kept up to date. One is not enough,
+// because the log keeps only a video's latest entry. If the next broadcast starts before an inbox has
+// heard that the previous one ended, the previous post must still be edited.
+const maxEditedPosts = 3
+
+// The second argument of b.add and b.addStandard is the error from building the activity. A call such
+// as b.add(nil, err) only records the error.
 
 // addLivePost adds the Create of the post for the running broadcast, if there is one.
 func (b *messageBatch) addLivePost() {
@@ -56,18 +60,18 @@ func (b *messageBatch) addPostEdits() {
 	if p.Posts == nil {
 		return
 	}
-	ids, err := p.Posts.Latest(b.ctx, b.video.ID, editedPosts)
+	ids, err := p.Posts.Latest(b.ctx, b.video.ID, maxEditedPosts)
 	if err != nil {
 		b.add(nil, err)
 		return
 	}
-	for _, id := range append(ids, posts.Replay) {
+	for _, id := range append(ids, posts.Replay) { // posts.Replay is the fixed ID of the replay's post
 		note, err := p.Post(b.ctx, b.video, id)
 		switch {
 		case isNotFound(err):
 		case err != nil:
 			b.add(nil, err)
-		case !note.Updated.IsZero():
+		case !note.Updated.IsZero(): // the post has changed
 			a, err := p.build.Update(note.AttributedTo, note, b.video.Updated)
 			b.addStandard(a, err, b.video.Channel.Name)
 		}
@@ -77,15 +81,16 @@ func (b *messageBatch) addPostEdits() {
 // addPostDeletes adds the Deletes of the posts about a video that was deleted or is no longer public.
 func (b *messageBatch) addPostDeletes(ctx context.Context, change *catalog.News) error {
 	p := b.publisher
-	// There are two lists of such posts. The catalog's is the older one, and its Deletes go to PeerTube
-	// too. Package posts lists further ones, which go only to other software.
-	broadcasts, err := p.store.WithdrawnBroadcasts(ctx, change.Video)
+	// The IDs of the posts come from two lists, which may overlap. The catalog lists the posts about the
+	// last broadcasts, and their Deletes go to all software. The Deletes of any further posts that
+	// p.Posts lists go only to software other than PeerTube and Shoal (addStandard).
+	broadcastPosts, err := p.store.WithdrawnBroadcasts(ctx, change.Video)
 	if err != nil {
 		return err
 	}
-	var others []string
+	var storedPosts []string
 	if p.Posts != nil {
-		others, err = p.Posts.Withdrawn(ctx, change.Video)
+		storedPosts, err = p.Posts.Withdrawn(ctx, change.Video)
 		if err != nil {
 			return err
 		}
@@ -95,11 +100,11 @@ func (b *messageBatch) addPostDeletes(ctx context.Context, change *catalog.News)
 		deletion := func(id string) *activitypub.Activity {
 			return p.build.Delete(channel, p.At().Post(change.Video, id), activitypub.Followers(channel))
 		}
-		for _, id := range broadcasts {
+		for _, id := range broadcastPosts {
 			b.add(deletion(id), nil, name)
 		}
-		for _, id := range others {
-			if !slices.Contains(broadcasts, id) {
+		for _, id := range storedPosts {
+			if !slices.Contains(broadcastPosts, id) {
 				b.addStandard(deletion(id), nil, name)
 			}
 		}

@@ -23,6 +23,7 @@ func (p *Publisher) Video(ctx context.Context, v *catalog.Video) (*activitypub.V
 	if !isVisible || v.State == catalog.Processing || v.State == catalog.ProcessingFailed {
 		return nil, catalog.ErrNotFound
 	}
+	const smallSize, largeSize = false, true
 	input := activitypub.VideoFacts{
 		UUID: v.UUID, Account: v.Channel.Account.Name, Channel: v.Channel.Name, Unlisted: v.Privacy == catalog.Unlisted,
 		Name: v.Name, Description: v.Description, Support: v.Support, Tags: v.Tags, Sensitive: v.NSFW, Downloads: v.Download,
@@ -30,8 +31,8 @@ func (p *Publisher) Video(ctx context.Context, v *catalog.Video) (*activitypub.V
 		Published: v.Published, Originally: v.Original, Updated: v.Updated, Views: v.Views,
 		Page: p.absoluteURL(links.Page(v)), Embed: p.absoluteURL(links.Embed(v)), Aspect: float64(v.Aspect) / aspectUnit,
 		Pictures: []activitypub.Image{
-			{URL: p.absoluteURL(links.Thumbnail(v, false)), Width: 280, Height: 157}, // the small size
-			{URL: p.absoluteURL(links.Thumbnail(v, true)), Width: 850, Height: 480},  // the large size
+			{URL: p.absoluteURL(links.Thumbnail(v, smallSize)), Width: 280, Height: 157},
+			{URL: p.absoluteURL(links.Thumbnail(v, largeSize)), Width: 850, Height: 480},
 		},
 		HLS: p.hlsInput(v),
 	}
