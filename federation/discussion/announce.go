@@ -12,8 +12,8 @@ import (
 )
 
 // buildNote builds the Note for a local account's comment. It returns catalog.ErrNotFound if the
-// comment is remote or deleted, if it awaits approval on a local video, or if the video is not
-// federated.
+// comment is remote or deleted, if it awaits approval on a local video, or if the video is local and
+// neither public nor unlisted.
 func (d *Discussion) buildNote(ctx context.Context, v *catalog.Video, c *comments.Comment) (*activitypub.Note, error) {
 	isRemote := c.URL != ""
 	isHiddenOnLocalVideo := c.State != comments.Visible && v.Remote == nil
@@ -73,11 +73,11 @@ func (d *Discussion) Tell(ctx context.Context, change catalog.News, cursor int64
 	if err != nil {
 		return nil, err
 	}
-	// Gone means that the entry announces the comment's deletion. Send nothing if the inbox never
-	// received the deleted comment. For any other entry, send nothing unless the comment is visible
-	// now.
-	neverReceived := change.Since > cursor
-	if change.Gone && neverReceived || !change.Gone && c.State != comments.Visible {
+	// Gone means that the entry announces the comment's deletion. Since is the log position at which
+	// the comment was published, and cursor is the position that the inbox has reached.
+	deletesUnsentComment := change.Gone && change.Since > cursor
+	announcesHiddenComment := !change.Gone && c.State != comments.Visible
+	if deletesUnsentComment || announcesHiddenComment {
 		return nil, nil
 	}
 	v, err := d.o.Videos.Video(ctx, uuid)
@@ -123,7 +123,7 @@ func (d *Discussion) buildDeletes(
 	c *comments.Comment,
 	locals []string,
 ) (all []publish.Message, err error) {
-	author, err := d.FormerAuthor(ctx, c.ID)
+	author, err := d.FormerAuthor(ctx, c.ID) // "" if the author is remote or was deleted
 	if err != nil {
 		return nil, err
 	}

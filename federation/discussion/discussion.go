@@ -85,7 +85,7 @@ const resolveTimeout = 10 * time.Second
 func (d *Discussion) resolveInbox(ctx context.Context, actor string) (string, error) {
 	ctx, cancel := context.WithTimeout(ctx, resolveTimeout)
 	defer cancel()
-	a, err := d.o.Actors.Get(ctx, actor, false)
+	a, err := d.o.Actors.Get(ctx, actor, allowCached)
 	if err != nil {
 		return "", err
 	}

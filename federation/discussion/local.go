@@ -74,13 +74,14 @@ func (d *Discussion) notifyParentAuthor(ctx context.Context, v *catalog.Video, c
 }
 
 // mayReceiveReply reports whether a remote actor may be sent a reply to its comment on a local video.
-// The withdrawal of an unlisted video is not announced. PeerTube notices it and removes the video with
-// its comments, but Mastodon would show the reply for ever.
+// If the video is unlisted, only PeerTube and Shoal get the reply. The withdrawal of such a video is
+// not announced. PeerTube notices it and removes the video with its comments, but other software
+// (the Standard dialect), such as Mastodon, would show the reply for ever.
 func mayReceiveReply(v *catalog.Video, actor string) bool {
 	if activitypub.DialectOf(actor) == activitypub.Standard {
-		return v.Privacy.IsFederated()
+		return v.Privacy.IsFederated() // public only
 	}
-	return isFederated(v)
+	return isFederated(v) // public or unlisted
 }
 
 // parentActor returns the ID of the author of c's parent comment if that author is remote.
@@ -154,8 +155,7 @@ func (d *Discussion) Delete(ctx context.Context, id int64) (comments.Comment, er
 	if err != nil {
 		return c, err
 	}
-	// The calls of sendDirect below pass nil as the error, because building a Delete cannot fail.
-	if !isFederated(&v) {
+	if !isFederated(&v) { // remote instances cannot know the video
 		return c, nil
 	}
 	_, owner := d.videoIDs(&v)
@@ -163,6 +163,8 @@ func (d *Discussion) Delete(ctx context.Context, id int64) (comments.Comment, er
 	if author == "" { // a local author has no stored URL
 		author = d.o.At.Account(previous.Author.Name)
 	}
+	// sendDirect takes the recipient, the activity and the error from building it, which is always nil
+	// for a Delete. The arguments of build.Delete are the sender, the object and the recipient.
 	switch {
 	case v.Remote != nil: // notify the video's origin if the comment is local
 		if previous.Author.URL == "" {

@@ -16,6 +16,9 @@ import (
 // origin, the instance that hosts the video, forwards someone else's comment. A comment is held
 // while it awaits the approval of the video's owner.
 
+// allowCached is the refresh argument of Actors.Get that accepts an actor from the cache.
+const allowCached = false
+
 // Take processes an authenticated activity and reports whether it concerned a comment or rating.
 // The sender is the actor that delivered the activity. An activity without effect returns nil or an
 // error that wraps activitypub.ErrRefused.
@@ -138,7 +141,7 @@ func (d *Discussion) handleComment(ctx context.Context, sender string, a *activi
 	if text == "" {
 		return nil
 	}
-	actor, err := d.o.Actors.Get(ctx, a.Actor, false)
+	actor, err := d.o.Actors.Get(ctx, a.Actor, allowCached)
 	if err != nil {
 		return err
 	}
@@ -157,16 +160,15 @@ func (d *Discussion) handleComment(ctx context.Context, sender string, a *activi
 	if err != nil && !isUnknown {
 		return err
 	}
-	// Setting c.Activity stores the raw activity, which makes delivery forward it to followers.
-	// Only comments on local videos are forwarded, and only with the author's linked-data
-	// signature, because followers could not verify them otherwise. A known comment is forwarded
-	// again if it was edited or carries an approval. If the sender exceeds the forwarding limit,
-	// the comment is stored but not forwarded.
+	// Comments on local videos are forwarded to followers. A known comment is forwarded again if it
+	// was edited or carries an approval.
 	isNewOrChanged := isUnknown || note.ReplyApproval != "" || existing.Text != text
+	// Followers can verify a forwarded comment only by its author's linked-data signature.
 	isSigned := a.Creator != ""
 	shouldForward := isNewOrChanged && isSigned && v.Remote == nil
+	// If the sender exceeds the forwarding limit, the comment is stored but not forwarded.
 	if shouldForward && d.forwardLimiter.allow(activitypub.HostOf(sender), d.o.Now()) == nil {
-		c.Activity = a.Text
+		c.Activity = a.Text // storing the raw activity makes delivery forward it
 	}
 	if err := d.writeLimiter.allow(activitypub.HostOf(sender), d.o.Now()); err != nil {
 		return err
@@ -324,14 +326,14 @@ func (d *Discussion) handleRating(ctx context.Context, sender string, a *activit
 	if ratesComment || v.Remote != nil || !mayDeliver(&v, sender, a.Actor) {
 		return nil
 	}
-	actor, err := d.o.Actors.Get(ctx, a.Actor, false)
+	actor, err := d.o.Actors.Get(ctx, a.Actor, allowCached)
 	if err != nil {
 		return err
 	}
 	if err := d.writeLimiter.allow(activitypub.HostOf(sender), d.o.Now()); err != nil {
 		return err
 	}
-	id, err := d.undoableID(ctx, a)
+	id, err := d.undoableID(ctx, a) // the ID by which an Undo that arrived earlier cancels this rating
 	if err != nil {
 		return err
 	}

@@ -111,7 +111,7 @@ func hrefOf(t *html.Token) string {
 // them. Hashtags stay as they are, and any other link text is followed by the URL.
 func linkText(label, href string) string {
 	label = strings.TrimSpace(label)
-	_, bare, _ := strings.Cut(href, "://")
+	_, withoutScheme, _ := strings.Cut(href, "://")
 	switch {
 	case strings.HasPrefix(label, "@") && !strings.Contains(label[1:], "@"):
 		// Without a host, the mention would look like a local user.
@@ -119,7 +119,7 @@ func linkText(label, href string) string {
 	case strings.HasPrefix(label, "@"), strings.HasPrefix(label, "#"):
 		return label
 	// The label is missing, or is only a shortened form of the URL.
-	case label == "", strings.Contains(href, label), strings.HasPrefix(bare, strings.TrimSuffix(label, "…")):
+	case label == "", strings.Contains(href, label), strings.HasPrefix(withoutScheme, strings.TrimSuffix(label, "…")):
 		return href
 	}
 	return label + " (" + href + ")"

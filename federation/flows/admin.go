@@ -93,7 +93,7 @@ func (f *Flows) FollowActor(ctx context.Context, handle string) (follows.Follow,
 // FollowQuietly makes the instance follow the channel with the given ID on behalf of local
 // subscribers, without listing the follow publicly. Calling it again resends the Follow.
 func (f *Flows) FollowQuietly(ctx context.Context, id string) error {
-	actor, err := f.o.Actors.Get(ctx, id, false)
+	actor, err := f.o.Actors.Get(ctx, id, allowCached)
 	if err != nil {
 		return err
 	}
@@ -110,6 +110,8 @@ func (f *Flows) parseHost(text string) (string, error) {
 	host := extractHost(text)
 	u, err := url.Parse("https://" + host)
 	valid := httpd.IsHost(host) && err == nil && u.Hostname() != "" && !strings.HasSuffix(host, ":")
+	// The name is the host without its port. An invalid host is kept whole, because it may still be an
+	// IPv6 address without brackets.
 	name := host
 	if valid {
 		name = u.Hostname()

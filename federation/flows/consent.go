@@ -28,7 +28,7 @@ func (f *Flows) handleConsentRequest(ctx context.Context, a *activitypub.Activit
 	if isQuote != (a.Type == activitypub.TypeQuoteRequest) {
 		return nil
 	}
-	actor, err := f.o.Actors.Get(ctx, a.Actor, false)
+	actor, err := f.o.Actors.Get(ctx, a.Actor, allowCached)
 	if err != nil {
 		return err
 	}

@@ -7,6 +7,9 @@ import (
 	"shoal/federation/follows"
 )
 
+// allowCached is the refresh argument of Actors.Get that accepts an actor from the cache.
+const allowCached = false
+
 type activityHandler = func(*Flows, context.Context, *activitypub.Activity) error
 
 // handlers maps the keys returned by handlerKey to activity handlers.
@@ -134,7 +137,7 @@ func (f *Flows) isBlocked(ctx context.Context, a *activitypub.Activity) (bool, e
 	if blocked || !hasBlocklist || isRemoval {
 		return blocked, nil
 	}
-	actor, err := f.o.Actors.Get(ctx, a.Actor, false)
+	actor, err := f.o.Actors.Get(ctx, a.Actor, allowCached)
 	if err != nil {
 		// Without the actor's name, its account cannot be checked, so treat it as not blocked. A
 		// handler that needs the actor fetches it too, and returns this error.
@@ -158,7 +161,7 @@ func (f *Flows) handleFollow(ctx context.Context, a *activitypub.Activity) error
 		return err
 	}
 	initialState := follows.Accepted
-	if policy.Approve {
+	if policy.Approve { // followers need an admin's approval
 		initialState = follows.Pending
 	}
 	stored, err := f.answerFollow(ctx, a, initialState)
@@ -182,7 +185,7 @@ func (f *Flows) followBack(ctx context.Context, follower follows.Follow) error {
 	if !policy.FollowBack {
 		return nil
 	}
-	remote, err := f.o.Actors.Get(ctx, follower.Remote.URL, false)
+	remote, err := f.o.Actors.Get(ctx, follower.Remote.URL, allowCached)
 	if err != nil {
 		return err
 	}
@@ -215,7 +218,7 @@ func (f *Flows) answerFollow(
 	if localName == "" {
 		return stored, nil
 	}
-	actor, err := f.o.Actors.Get(ctx, a.Actor, false)
+	actor, err := f.o.Actors.Get(ctx, a.Actor, allowCached)
 	if err != nil {
 		return stored, err
 	}
@@ -239,7 +242,7 @@ func (f *Flows) handleAccept(ctx context.Context, a *activitypub.Activity) error
 	if err := f.o.Follows.Answered(ctx, a.Actor, f.localFollower(a), follows.Accepted); err != nil {
 		return err
 	}
-	actor, err := f.o.Actors.Get(ctx, a.Actor, false)
+	actor, err := f.o.Actors.Get(ctx, a.Actor, allowCached)
 	if err != nil {
 		return err
 	}
@@ -277,7 +280,7 @@ func (f *Flows) localFollower(a *activitypub.Activity) string {
 
 // handleAnnounce imports a video shared by an instance or channel.
 func (f *Flows) handleAnnounce(ctx context.Context, a *activitypub.Activity) error {
-	actor, err := f.o.Actors.Get(ctx, a.Actor, false)
+	actor, err := f.o.Actors.Get(ctx, a.Actor, allowCached)
 	if err != nil {
 		return err
 	}
@@ -288,7 +291,7 @@ func (f *Flows) handleAnnounce(ctx context.Context, a *activitypub.Activity) err
 }
 
 func (f *Flows) handleCreateVideo(ctx context.Context, a *activitypub.Activity) error {
-	actor, err := f.o.Actors.Get(ctx, a.Actor, false)
+	actor, err := f.o.Actors.Get(ctx, a.Actor, allowCached)
 	if err != nil {
 		return err
 	}
@@ -361,7 +364,7 @@ func (f *Flows) handleFlag(ctx context.Context, a *activitypub.Activity) error {
 	if f.o.Reports == nil {
 		return nil
 	}
-	actor, err := f.o.Actors.Get(ctx, a.Actor, false)
+	actor, err := f.o.Actors.Get(ctx, a.Actor, allowCached)
 	if err != nil {
 		return err
 	}

@@ -115,10 +115,9 @@ func (p putFollower) Apply(tx *state.Tx) (any, error) {
 // only while it has fewer followers than there are free places left. A single host can therefore
 // fill at most half of the available places, and a few hosts cannot lock out all others.
 func (p putFollower) checkLimits(tx *state.Tx) error {
-	// The rows with ours = 0 are the incoming follows. The first comparison takes the host's (?1)
-	// followers of all local actors, and compares their number with maxPerHost (?2) and with what
-	// is left of maxIncoming (?5). The second takes the host's followers of this local actor (?3),
-	// and compares their number with what is left of maxPerLocalActor (?4).
+	// The rows with ours = 0 are the incoming follows. The host (?1) is full in either case:
+	//   - Its follows of all local actors reach maxPerHost (?2), or the free part of maxIncoming (?5).
+	//   - Its follows of this local actor (?3) reach the free part of maxPerLocalActor (?4).
 	full, err := queryInt(tx, `SELECT (SELECT count(*) FROM follow WHERE ours = 0 AND host = ?1)
 		>= min(?2, ?5 - (SELECT count(*) FROM follow WHERE ours = 0)) OR
 		(SELECT count(*) FROM follow WHERE ours = 0 AND host = ?1 AND local = ?3)
@@ -161,15 +160,16 @@ func (undoFollower) Kind() string { return "follows.follower.undo/1" }
 
 // In the SQL, ours = 0 selects incoming follows, and "previous" is the ID of the replaced Follow.
 func (u undoFollower) Apply(tx *state.Tx) (any, error) {
-	// Match by the pair of actors, because some servers give the undone Follow a new ID. However,
-	// ignore an Undo of the previous Follow, which a newer Follow has already replaced.
-	existing, err := queryInt(tx, `SELECT count(*) FROM follow WHERE remote = ? AND local = ? AND ours = 0`, u.Remote, u.Local)
+	// Match by the pair of actors, because some servers give the undone Follow a new ID.
+	followCount, err := queryInt(tx, `SELECT count(*) FROM follow WHERE remote = ? AND local = ? AND ours = 0`, u.Remote, u.Local)
 	if err != nil {
 		return nil, err
 	}
-	if existing == 0 {
+	if followCount == 0 {
 		return false, u.storeEarlyUndo(tx)
 	}
+	// Delete the follow if the Undo names no Follow (?3), the current one or an unknown one. Keep it
+	// only if the Undo names the previous Follow, which a newer Follow has already replaced.
 	n, err := tx.Exec(`DELETE FROM follow WHERE remote = ?1 AND local = ?2 AND ours = 0 AND (?3 = '' OR ?3 = activity OR ?3 <> previous)`,
 		u.Remote, u.Local, u.Activity)
 	return n > 0, err

@@ -92,7 +92,7 @@ func (filter *Filter) where(direction int) (where string, args []any) {
 }
 
 // Count returns the number of a local actor's accepted followers, and the number of its accepted
-// outgoing follows. Quiet follows are not counted.
+// outgoing follows. Quiet follows, which exist only for local subscribers, are not counted.
 func (f *Follows) Count(ctx context.Context, local string) (followers, following int, err error) {
 	err = f.reader.Read(ctx, func(q state.Querier) error {
 		const query = `SELECT (SELECT count(*) FROM follow WHERE ours = 0 AND local = ?1 AND state = ?2),
@@ -202,6 +202,7 @@ type Receiver struct {
 // Audience lists the inboxes of all accepted followers, sorted by URL.
 func (f *Follows) Audience(ctx context.Context) (all []Receiver, err error) {
 	// The "via" column is the follower's shared inbox, or its own inbox if there is no shared one.
+	// The query returns one follower per row, min(remote), whose ID shows which dialect the inbox reads.
 	type row struct{ inbox, host, local, follower string }
 	var rows []row
 	err = f.reader.Read(ctx, func(q state.Querier) (err error) {
@@ -238,8 +239,9 @@ func queryByID(tx *state.Tx, id int64, direction int) (Follow, error) {
 	return queryOne(context.Background(), tx, `id = ? AND ours = ?`, id, direction)
 }
 
-// insertFollow creates a follow.
-func insertFollow(tx *state.Tx, direction int, remote actorData, local, activity string, s State, forSubscribers bool) (Follow, error) {
+// insertFollow creates a follow. A quiet follow exists only for local subscribers, and is not listed
+// publicly.
+func insertFollow(tx *state.Tx, direction int, remote actorData, local, activity string, s State, quiet bool) (Follow, error) {
 	id, err := tx.NextID("follow")
 	if err != nil {
 		return Follow{}, err
@@ -248,7 +250,7 @@ func insertFollow(tx *state.Tx, direction int, remote actorData, local, activity
 		(id, ours, remote, type, name, host, inbox, shared, local, activity, previous, state, created, quiet)
 		VALUES (?, ?, ?, ?, ?, ?, ?, ?, ?, ?, '', ?, ?, ?)`,
 		id, direction, remote.URL, remote.Type, remote.Name, remote.Host, remote.Inbox, remote.Shared,
-		local, activity, s, tx.Now().UnixMilli(), forSubscribers); err != nil {
+		local, activity, s, tx.Now().UnixMilli(), quiet); err != nil {
 		return Follow{}, err
 	}
 	return queryByID(tx, id, direction)

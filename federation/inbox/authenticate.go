@@ -66,7 +66,8 @@ func (in *Inbox) authenticateDeletion(ctx context.Context, actor string, keys ke
 		return ""
 	}
 	// Refetch the actor, to see whether its host reports it as gone.
-	if _, _, err := keys.Key(ctx, name, true); fetch.IsGone(err) {
+	const refresh = true
+	if _, _, err := keys.Key(ctx, name, refresh); fetch.IsGone(err) {
 		return actor
 	}
 	return ""

@@ -157,10 +157,11 @@ func (in *Inbox) handle(r *http.Request) (outcome string, _ error) {
 	defer release()
 	hasUnknownLength := r.ContentLength < 0
 	if hasUnknownLength || r.ContentLength > largeBodySize {
-		// A large body needs two more slots, which are counted in the same table under keys of
-		// their own. Keys are hashes, so addressKey+1 is in practice unused, and counts this
-		// address's large bodies. The key 0 counts the large bodies of all addresses.
-		release, ok := acquireAll(&in.bodySlots, slotKey{addressKey + 1, maxLargePerAddress}, slotKey{0, maxLargeTotal})
+		// A large body needs two more slots in the same table. The table's other keys are hashes, so
+		// these two keys are in practice unused.
+		largeFromAddress := slotKey{addressKey + 1, maxLargePerAddress}
+		largeFromAnyone := slotKey{0, maxLargeTotal}
+		release, ok := acquireAll(&in.bodySlots, largeFromAddress, largeFromAnyone)
 		if !ok {
 			return refuse(http.StatusServiceUnavailable, "too many concurrent large activities; retry later", nil)
 		}
@@ -183,7 +184,8 @@ func (in *Inbox) handle(r *http.Request) (outcome string, _ error) {
 		return outcomeRefused, nil
 	}
 	a.Text = body
-	sender, err := in.authenticate(r, body, a, keyFetcher{in, addressKey, in.networkKey("site", r, listen.SiteBits)})
+	siteKey := in.networkKey("site", r, listen.SiteBits) // like addressKey, but for a whole IPv6 /48
+	sender, err := in.authenticate(r, body, a, keyFetcher{in, addressKey, siteKey})
 	if err != nil {
 		return refuse(authStatus(err), publicMessage(err), err)
 	}
@@ -209,9 +211,10 @@ func (in *Inbox) isBlocked(ctx context.Context, a *activitypub.Activity) (bool, 
 // duplicate. It first waits until earlier activities about the same object have finished, and until
 // the sender's host has fewer than maxActivePerHost activities in progress.
 func (in *Inbox) process(r *http.Request, body []byte, a *activitypub.Activity, sender string) (outcome string, _ error) {
-	// The key includes the sender, so that a forwarded copy cannot displace the actor's own
-	// delivery.
-	subjectKey, hostKey := in.hash("about", sender, a.Actor, subjectID(a)), in.hash("host", activitypub.HostOf(sender))
+	// subjectKey identifies the object that the activity is about. It includes the sender, so that a
+	// forwarded copy does not make the actor's own delivery look like a duplicate.
+	subjectKey := in.hash("about", sender, a.Actor, subjectID(a))
+	hostKey := in.hash("host", activitypub.HostOf(sender))
 	now := in.o.Now()
 	if isFollowOrReport(a) && (!in.followLimiter.Allow(in.addressKey(r), now) || !in.followLimiter.Allow(hostKey, now)) {
 		return refuse(http.StatusServiceUnavailable, "too many follows and reports from this instance; retry later", nil)
@@ -229,7 +232,8 @@ func (in *Inbox) process(r *http.Request, body []byte, a *activitypub.Activity, 
 		}
 		defer release()
 	}
-	duplicate, err := in.unlessDuplicate(in.hash("request", sender, string(httpsig.SignatureValue(r))), subjectKey, body, func() error {
+	requestKey := in.hash("request", sender, string(httpsig.SignatureValue(r)))
+	duplicate, err := in.unlessDuplicate(requestKey, subjectKey, body, func() error {
 		return in.o.Taker.Take(r.Context(), sender, a)
 	})
 	switch {

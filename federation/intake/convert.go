@@ -27,33 +27,33 @@ func (i *Intake) owners(ctx context.Context, v *activitypub.Video) (channel, acc
 	return channel, account, err
 }
 
-// firstActor returns the first attributed actor of the given type. Actors must be fetched, because
-// PeerTube 8 omits the type from attributions.
+// firstActor returns the first attributed actor that has the given type and is on the video's host.
+// Actors must be fetched, because PeerTube 8 omits the type from attributions.
 func (i *Intake) firstActor(
 	ctx context.Context,
-	video string,
+	videoID string,
 	attributions []activitypub.Attribution,
 	actorType string,
 ) (*activitypub.Actor, error) {
 	var fetchErr error
 	for _, owner := range attributions[:min(len(attributions), maxOwners)] {
 		mayHaveType := owner.Type == "" || owner.Type == actorType
-		if !mayHaveType || !activitypub.SameHost(video, owner.ID) {
+		if !mayHaveType || !activitypub.SameHost(videoID, owner.ID) {
 			continue
 		}
-		a, err := i.o.World.Get(ctx, owner.ID, false)
+		a, err := i.o.World.Get(ctx, owner.ID, allowCached)
 		if err != nil {
 			fetchErr = err
 			continue
 		}
-		if a.Type == actorType && activitypub.SameHost(video, a.ID) {
+		if a.Type == actorType && activitypub.SameHost(videoID, a.ID) {
 			return a, nil
 		}
 	}
 	if fetchErr != nil {
-		return nil, fmt.Errorf("fetch %s of %.200s: %w", actorType, video, fetchErr)
+		return nil, fmt.Errorf("fetch %s of %.200s: %w", actorType, videoID, fetchErr)
 	}
-	return nil, fmt.Errorf("%w: %.200s has no %s on the same host", ErrRefused, video, actorType)
+	return nil, fmt.Errorf("%w: %.200s has no %s on the same host", ErrRefused, videoID, actorType)
 }
 
 // videoStates maps the PeerTube video states that are imported to catalog states.

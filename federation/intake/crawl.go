@@ -45,7 +45,7 @@ func (i *Intake) runCrawler(ctx context.Context) {
 // It then passes the accounts of the crawled videos to Options.Crawled, even if the crawl failed
 // partway.
 func (i *Intake) crawlOutbox(ctx context.Context, actor *activitypub.Actor) {
-	seen := map[string]bool{}
+	seen := map[string]bool{} // IDs of the crawled pages and videos
 	videoCount, err := i.importOutbox(ctx, actor, seen)
 	switch {
 	case ctx.Err() != nil:
@@ -74,7 +74,7 @@ func (i *Intake) reportAccounts(ctx context.Context, ids map[string]bool) {
 		}
 	}
 	for id := range accounts {
-		account, err := i.o.World.Get(ctx, id, false)
+		account, err := i.o.World.Get(ctx, id, allowCached)
 		if err == nil {
 			err = i.o.Crawled(ctx, account)
 		}
@@ -117,7 +117,7 @@ func (i *Intake) scheduleCrawls(ctx context.Context) {
 			i.o.Log.Warn("failed to list followed actors", "error", err)
 		}
 		for _, id := range ids {
-			actor, err := i.o.World.Get(ctx, id, false)
+			actor, err := i.o.World.Get(ctx, id, allowCached)
 			if err == nil {
 				err = i.Followed(ctx, actor) // queue a crawl
 			}
@@ -174,7 +174,7 @@ func (i *Intake) importOutbox(ctx context.Context, actor *activitypub.Actor, see
 				videoCount++
 				continue
 			}
-			const keepUnfollowed = false
+			const keepUnfollowed = false // do not keep a video whose owner is not followed
 			err := i.importVideo(ctx, id, keepUnfollowed)
 			if err == nil {
 				videoCount, failures = videoCount+1, 0

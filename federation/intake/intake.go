@@ -28,6 +28,9 @@ type Fetcher interface {
 	Get(ctx context.Context, id string, refresh bool) (*activitypub.Actor, error)
 }
 
+// allowCached is the refresh argument of Fetcher.Get that accepts an actor from the cache.
+const allowCached = false
+
 // VideoStore is the store of remote videos. catalog.Catalog implements it. In method names,
 // Elsewhere means remote.
 type VideoStore interface {
@@ -202,7 +205,7 @@ func (i *Intake) acceptVideo(ctx context.Context, sourceURL string, object *acti
 	if err != nil {
 		return err
 	}
-	v.Remote.Found = !isWanted // kept only because a user looked it up
+	v.Remote.Found = !isWanted // Found marks a video that is kept only because a user looked it up
 	if ok, err := i.admits(ctx, v.Remote.Host, v.Channel.Account.Name, v.Channel.Name); err != nil {
 		return err
 	} else if !ok {
@@ -338,13 +341,15 @@ func (i *Intake) Forgotten(ctx context.Context, host string) error {
 	}); err != nil {
 		return err
 	}
-	done, err := i.dropUncommented(ctx, host, "", keep) // "" selects all actors
+	const allActors = ""
+	done, err := i.dropUncommented(ctx, host, allActors, keep)
 	if err != nil {
 		return err
 	}
 	if done {
 		return nil // dropUncommented has removed the videos and kept those with local comments
 	}
+	// No local comments need protecting, so dropUncommented has done nothing.
 	_, err = i.o.Shelf.ForgetElsewhere(ctx, host, keep...)
 	return err
 }
@@ -370,6 +375,7 @@ func (i *Intake) ForgottenActor(ctx context.Context, id string) error {
 	if done {
 		return nil // dropUncommented has removed the videos and kept those with local comments
 	}
+	// No local comments need protecting, so dropUncommented has done nothing.
 	_, err = i.o.Shelf.ForgetActorElsewhere(ctx, id, keep...)
 	return err
 }

@@ -80,9 +80,9 @@ func (i *Intake) fetchForUser(ctx context.Context, videoURL string) (uuid string
 	if err != nil {
 		return "", err
 	}
-	v.Remote.Found = !followed // kept only because a user looked it up
+	v.Remote.Found = !followed // Found marks a video that is kept only because a user looked it up
 	notStored := fmt.Errorf("%w: %.200s was not stored", ErrRefused, videoURL)
-	skipped, err := i.o.Shelf.PutElsewhere(ctx, []catalog.Video{v})
+	skipped, err := i.o.Shelf.PutElsewhere(ctx, []catalog.Video{v}) // store the remote video
 	if err != nil {
 		return "", errors.Join(err, notStored)
 	}
@@ -108,7 +108,7 @@ func (i *Intake) FindChannel(ctx context.Context, text string) (channel *activit
 		if _, _, ok := activitypub.ParseHandle(text); ok && i.o.Finger != nil {
 			channel, err = i.o.Finger(ctx, text)
 		} else {
-			channel, err = i.o.World.Get(ctx, text, false)
+			channel, err = i.o.World.Get(ctx, text, allowCached)
 		}
 		if err != nil {
 			return err

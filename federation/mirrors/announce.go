@@ -61,7 +61,7 @@ func NewAnnouncer(o AnnouncerOptions) *Announcer { return &Announcer{o} }
 
 // Run maintains and announces offers while this node is the leader, until ctx ends.
 func (an *Announcer) Run(ctx context.Context) error {
-	var idleIndex uint64  // state index at which no work was left
+	var idleIndex uint64  // state index at which no work was left, or at which the last pass failed
 	var retryAt time.Time // when to check again even if the index is unchanged
 	for range retry.Every(ctx, pollInterval) {
 		index := an.Mirrors.reader.Index()
@@ -112,7 +112,7 @@ func (an *Announcer) reconcile(ctx context.Context) (changed bool, err error) {
 	for _, o := range due {
 		const active = true
 		err := an.sendOffer(ctx, o, active)
-		o.Told = store.now().UnixMilli()
+		o.Told = store.now().UnixMilli() // the time of the last announcement
 		if err == nil {
 			afterSending.Put = append(afterSending.Put, o)
 		}
@@ -141,7 +141,8 @@ func (an *Announcer) compareOffers(stored, wanted []offer) (modified, due []offe
 		if an.At.Owns(o.Playlist) || o.Inbox == "" {
 			continue // the playlist points back at this instance, or the origin has no known inbox
 		}
-		// The URL includes the publication time, so each broadcast of a stream gets a new offer.
+		// The offer's URL consists of the video's UUID (Video) and its publication time (Since), so
+		// each broadcast of a stream gets a new offer.
 		o.URL = an.At.Redundancy(o.Video) + "/" + strconv.FormatInt(o.Since, 10)
 		previous, exists := unmatched[o.URL]
 		delete(unmatched, o.URL)
@@ -179,7 +180,9 @@ func (an *Announcer) sendOffer(ctx context.Context, o offer, active bool) error 
 		offerCount = offersPerStream
 	}
 	for i := range offerCount {
-		file := build.CacheFile(o.URL+"/"+strconv.Itoa(i+1), o.ID, an.Folder(o.Video), now.Add(offerLifetime))
+		// A CacheFile is the ActivityPub object for an offer. Each repetition has its own ID.
+		offerID, videoID, uuid := o.URL+"/"+strconv.Itoa(i+1), o.ID, o.Video
+		file := build.CacheFile(offerID, videoID, an.Folder(uuid), now.Add(offerLifetime))
 		a, err := build.Create(instance, file, activitypub.Followers(o.Account))
 		switch {
 		case err != nil:

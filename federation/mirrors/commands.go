@@ -78,12 +78,12 @@ func (p putMirror) Apply(tx *state.Tx) (any, error) {
 	if !exists {
 		return nil, ErrVideo
 	}
-	host := (&Mirror{Name: p.Name}).Host()
-	previous, err := state.Value[string](ctx, tx, "mirrors", `SELECT coalesce((SELECT actor FROM mirror WHERE url = ?), '')`, p.URL)
+	host := (&Mirror{Name: p.Name}).Host() // Name is the offering actor's "name@host"
+	previousActor, err := state.Value[string](ctx, tx, "mirrors", `SELECT coalesce((SELECT actor FROM mirror WHERE url = ?), '')`, p.URL)
 	switch {
 	case err != nil:
 		return nil, err
-	case previous == "": // no actor has offered this URL, so the mirror is new
+	case previousActor == "": // no actor has offered this URL, so the mirror is new
 		full, err := state.Value[bool](ctx, tx, "mirrors", `SELECT (SELECT count(*) FROM mirror WHERE video = ?) >= ?
 			OR (SELECT count(*) FROM mirror WHERE host = ?) >= ?
 			OR (SELECT count(*) FROM mirror) >= ?`, p.Video, maxPerVideo, host, maxPerHost, maxTotal)
@@ -93,7 +93,7 @@ func (p putMirror) Apply(tx *state.Tx) (any, error) {
 		if full {
 			return nil, ErrFull
 		}
-	case previous != p.Actor:
+	case previousActor != p.Actor:
 		return nil, ErrInvalid
 	}
 	if _, err := tx.Exec(`INSERT INTO mirror (url, video, actor, name, host, base, expires) VALUES (?, ?, ?, ?, ?, ?, ?)

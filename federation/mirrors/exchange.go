@@ -22,6 +22,9 @@ type Actors interface {
 	Get(ctx context.Context, id string, refresh bool) (*activitypub.Actor, error)
 }
 
+// allowCached is the refresh argument of Actors.Get that accepts an actor from the cache.
+const allowCached = false
+
 // Teller renders change log entries other than mirrors. discussion.Discussion implements it.
 type Teller interface {
 	Tell(ctx context.Context, n catalog.News, cursor int64) ([]publish.Message, error)
@@ -135,7 +138,7 @@ func (x *Exchange) handleOffer(ctx context.Context, sender string, a *activitypu
 	if hasExpired {
 		return nil
 	}
-	actor, err := x.o.Actors.Get(ctx, a.Actor, false)
+	actor, err := x.o.Actors.Get(ctx, a.Actor, allowCached)
 	if err != nil {
 		return err
 	}
@@ -180,8 +183,8 @@ func (x *Exchange) Tell(ctx context.Context, change catalog.News, cursor int64) 
 		return x.o.Teller.Tell(ctx, change, cursor)
 	}
 	// Forwarded activities are stored in slots that are numbered from 1. An entry with slot 0
-	// instead asks remote instances to discard their outdated copies of the video (see
-	// mp3ResetSQL).
+	// instead asks remote instances to discard their outdated copies of the video. mp3ResetSQL
+	// creates such entries.
 	if slot == 0 {
 		return x.o.Publisher.DropCopies(ctx, video)
 	}

@@ -60,13 +60,14 @@ func (f *Flags) Reported(ctx context.Context, actor *activitypub.Actor, a *activ
 	if err != nil {
 		return err
 	}
+	const noTime = -1 // the report names no start or end within the video
 	r := Report{
 		Reporter: actor.PreferredUsername + "@" + activitypub.HostOf(actor.ID),
 		Activity: a.ID,
 		Text:     a.Content,
 		About:    subject,
-		Start:    -1, // -1 means that no time range is reported
-		Until:    -1,
+		Start:    noTime,
+		Until:    noTime,
 	}
 	for _, t := range a.Tag {
 		r.Categories = append(r.Categories, strings.TrimPrefix(t.Name, "#"))
@@ -107,7 +108,9 @@ func (f *Flags) bestSubject(ctx context.Context, ids []string) (Subject, error) 
 // channel or an "is live" post. A channel resolves to its account, and a post resolves to its
 // stream.
 func (f *Flags) resolveSubject(ctx context.Context, id string) (Subject, error) {
+	// Place parses a local URL. Name identifies the video or actor, and Below is the rest of the path.
 	p, ok := f.At.Place(id)
+	isVideoOrAccount := len(p.Below) == 0 && (p.Kind == activitypub.VideoPlace || p.Kind == activitypub.AccountPlace)
 	switch {
 	case !ok:
 		return Subject{}, catalog.ErrNotFound
@@ -118,12 +121,14 @@ func (f *Flags) resolveSubject(ctx context.Context, id string) (Subject, error) 
 		}
 		return f.Account(ctx, c.Account.Name)
 	case p.Kind == activitypub.VideoPlace && p.At(0) == "posts": // resolved to its stream below
-	case len(p.Below) > 0 || p.Kind != activitypub.VideoPlace && p.Kind != activitypub.AccountPlace:
-		// Anything that is not a video or an account can only be a comment, so look it up by ID.
-		return f.Comment(ctx, 0, id)
+	case !isVideoOrAccount:
+		// The only other thing that can be reported is a comment, so look it up by its ID.
+		const noNumber = 0
+		return f.Comment(ctx, noNumber, id)
 	case p.Kind == activitypub.AccountPlace:
 		return f.Account(ctx, p.Name)
 	}
+	// The ID names a video, or a post about one.
 	v, err := f.Facts.Video(ctx, p.Name)
 	if err == nil && !v.Privacy.IsOpen() {
 		err = catalog.ErrNotFound

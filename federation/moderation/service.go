@@ -50,6 +50,9 @@ type Actors interface {
 	Finger(ctx context.Context, handle string) (*activitypub.Actor, error)
 }
 
+// allowCached is the refresh argument of Actors.Get that accepts an actor from the cache.
+const allowCached = false
+
 // DeliveryQueue is the outgoing queue for activities that go to a single inbox. delivery.Delivery
 // implements it.
 type DeliveryQueue interface {
@@ -74,8 +77,15 @@ type Service struct {
 
 // maxRejects limits how many of a blocked host's followers are sent a Reject, because each Reject
 // costs one write. The remaining followers also stop receiving activities (see WithoutBlocked), and
-// are rejected if they follow again. The constant also serves as the page size in this file.
+// are rejected if they follow again.
 const maxRejects = 100
+
+const (
+	// pageSize is the number of videos or follows that Remove and Admit read at a time.
+	pageSize = 100
+	// maxUnblockPages limits how many pages of rejected follows Unblock deletes.
+	maxUnblockPages = 100
+)
 
 // Block blocks an instance or account. If the target is remote, Block also ends the follows in both
 // directions and removes its videos. The videos are deleted rather than hidden, so that no list,
@@ -112,7 +122,8 @@ func (svc *Service) Block(ctx context.Context, b Block) (Block, error) {
 	return b, errors.Join(err, stepErr)
 }
 
-// followFilter returns the filter for the follows that a block affects.
+// followFilter returns the filter for the follows that a block affects. A block names either a Host
+// or an Account. The filter's Host is "" for a local account, whose name has no "@host".
 func followFilter(b *Block) follows.Filter {
 	f := follows.Filter{Host: b.Host, Count: maxRejects}
 	if b.Account != "" {
@@ -131,8 +142,8 @@ func (svc *Service) Unblock(ctx context.Context, b Block) error {
 	filter, s := followFilter(&b), follows.Rejected
 	filter.State = &s
 	// Delete the rejected follows, a page at a time. Each deletion moves the remaining follows up,
-	// so the loop always reads the first page. maxRejects only bounds the number of pages.
-	for range maxRejects {
+	// so the loop always reads the first page.
+	for range maxUnblockPages {
 		page, _, err := svc.Follows.Followers(ctx, filter)
 		if err != nil {
 			return err
@@ -155,7 +166,7 @@ func (svc *Service) Unblock(ctx context.Context, b Block) error {
 func (svc *Service) Remove(ctx context.Context, account string) (total int, err error) {
 	for {
 		page, _, err := svc.Shelf.Videos(ctx, catalog.VideoFilter{
-			Account: account, Locality: catalog.RemoteOnly, Count: maxRejects,
+			Account: account, Locality: catalog.RemoteOnly, Count: pageSize,
 			States: []catalog.VideoState{catalog.Published, catalog.WaitingForLive, catalog.LiveEnded},
 		})
 		if err != nil {
@@ -184,9 +195,9 @@ func (svc *Service) Admit(ctx context.Context, host string, s State) error {
 	if s != Accepted {
 		return svc.Videos.Forgotten(ctx, host) // remove the host's videos
 	}
-	all, _, err := svc.Follows.Following(ctx, follows.Filter{Host: host, Count: maxRejects})
+	all, _, err := svc.Follows.Following(ctx, follows.Filter{Host: host, Count: pageSize})
 	for i := range all {
-		actor, stepErr := svc.Actors.Get(ctx, all[i].Remote.URL, false)
+		actor, stepErr := svc.Actors.Get(ctx, all[i].Remote.URL, allowCached)
 		if stepErr == nil {
 			stepErr = svc.Videos.Followed(ctx, actor) // import the actor's videos
 		}
@@ -232,7 +243,7 @@ func (svc *Service) Pass(ctx context.Context, id int64, signer string) error {
 
 // WithoutBlocked filters a delivery audience. It returns the receivers whose host is not blocked.
 func (m *Moderation) WithoutBlocked(ctx context.Context, all []follows.Receiver) ([]follows.Receiver, error) {
-	_, hosts, err := m.blockedBy(ctx, Instance)
+	_, hosts, err := m.blockedBy(ctx, Instance) // blocked for the whole instance, not by one user
 	if err != nil {
 		return all, err
 	}
