@@ -55,13 +55,13 @@ func (c *invocation) backUpToFile(ctx context.Context, path string, write func(i
 	if err != nil {
 		return errors.Join(fmt.Errorf("write the backup: %w", err), os.Remove(partialPath))
 	}
-	missing := ""
+	missingThumbnails := ""
 	if summary.Missing > 0 {
-		missing = fmt.Sprintf(" (%d omitted: on unreachable nodes or over the limit)", summary.Missing)
+		missingThumbnails = fmt.Sprintf(" (%d omitted: on unreachable nodes or over the limit)", summary.Missing)
 	}
 	_, err = fmt.Fprintf(c.out, "Wrote %s: state at index %d, %d thumbnails%s, %d of %d recording files on this node.\n"+
 		"The backup contains keys and password hashes. Keep it private.\n",
-		path, summary.Index, summary.Pictures, missing, summary.Included, len(summary.Recordings))
+		path, summary.Index, summary.Pictures, missingThumbnails, summary.Included, len(summary.Recordings))
 	return err
 }
 
@@ -111,6 +111,7 @@ func restore(ctx context.Context, c *invocation) (err error) {
 	if err != nil {
 		return err
 	}
+	// Recordings lists the recording files, and Included counts those whose contents are in the backup.
 	if restored.Included == 0 {
 		fmt.Fprintln(c.errOut, "The backup has no recordings. "+
 			"Any replays, uploaded videos and music are marked as missing until their disk or bucket is connected.")

@@ -186,17 +186,16 @@ func (a *Assets) findOrAdd(key cacheKey) (file *cachedFile, isFetcher bool) {
 
 // fetch downloads and validates file.url, stores the result in file and evicts old entries.
 func (a *Assets) fetch(ctx context.Context, file *cachedFile) {
-	// A failure is cached too, and is marked by an empty content type. The entry's lifetime (ttl)
-	// depends on how far the fetch gets. It is busyTTL if no fetch slot became free, and failureTTL
-	// if the download failed or the file is invalid. After a success it is the lifetime for that
-	// type of file.
-	data, contentType, ttl := []byte(nil), "", busyTTL
+	// A failure is cached too, and is marked by an empty content type.
+	var data []byte
+	var contentType string
+	ttl := busyTTL // the entry's lifetime if no fetch slot becomes free
 	if release, ok := a.acquire(file.url); ok {
 		defer release()
-		ttl = failureTTL
+		ttl = failureTTL // the lifetime if the download fails or the file is invalid
 		if resp, err := a.client.Do(ctx, fetch.Request{URL: file.url, Accept: file.class.accept, Limit: maxFileSize}); err == nil {
 			if data, contentType = file.class.validate(resp.Body); contentType != "" {
-				ttl = file.class.ttl
+				ttl = file.class.ttl // the lifetime of a valid file
 			}
 		}
 	}

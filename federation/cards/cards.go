@@ -84,16 +84,17 @@ func (c *Cards) Video(r *http.Request, ref string) string {
 		return ""
 	}
 	page, embed := h.origin+links.Page(&v), h.origin+links.Embed(&v)
-	thumbnail := h.origin + links.Thumbnail(&v, true) // true selects the large size, 850x480
+	const largeSize = true // 850x480
+	thumbnail := h.origin + links.Thumbnail(&v, largeSize)
 	if v.Privacy == catalog.Unlisted {
 		h.meta("name", "robots", "noindex")
 	}
-	// The canonical page of a remote video is on its own instance. The empty arguments are the
-	// link's media type and title.
+	// The canonical page of a remote video is on its own instance.
+	const noMediaType, noTitle = "", ""
 	if v.Remote != nil {
-		h.link("canonical", "", "", v.Remote.Page)
+		h.link("canonical", noMediaType, noTitle, v.Remote.Page)
 	} else {
-		h.link("canonical", "", "", page)
+		h.link("canonical", noMediaType, noTitle, page)
 	}
 	h.feed("/feeds/videos.xml?videoChannelName="+url.QueryEscape(v.Channel.Name), v.Channel.DisplayName)
 	h.image(thumbnail, 850, 480)
@@ -159,7 +160,8 @@ func (c *Cards) addAvatar(ctx context.Context, h *head, slot avatars.Slot) {
 }
 
 // newHead writes the elements common to all pages. If the description is empty, the names of the
-// owner and the instance are used instead.
+// owner and the instance are used instead. It returns false if the origin or the settings cannot be
+// read.
 func (c *Cards) newHead(r *http.Request, name, description, owner string) (*head, bool) {
 	origin, err := c.origin(r)
 	if err != nil {

@@ -37,11 +37,11 @@ type item struct {
 	*catalog.Video
 	page, embed        string    // URLs of the watch page and the embedded player
 	thumbnail, preview string    // URLs of the small and the large image
-	media, alternate   mediaFile // alternate is a podcast's second enclosure and may be zero
+	media, alternate   mediaFile // the main file, and a second one for podcasts, which may be zero
 	published          time.Time
 }
 
-// mediaFile is a playable enclosure.
+// mediaFile is a playable file or playlist, which RSS calls an enclosure.
 type mediaFile struct {
 	url, contentType string
 	size             int64 // bytes; 0 if it is not known
@@ -163,7 +163,7 @@ func (h *Handler) restrictToOwner(ctx context.Context, f *feed, filter *catalog.
 		return nil
 	}
 	if q.podcast && strings.Contains(channel.Name, "@") { // only remote names contain an @
-		return errChannel // only the origin publishes a channel's podcast
+		return errChannel // only a channel's own instance publishes its podcast
 	}
 	filter.Channel = channel.Name
 	f.setMetadata(channel.DisplayName, channel.Description, "/c/"+url.PathEscape(channel.Name), channel.Updated)
@@ -223,13 +223,14 @@ func (f *feed) setMetadata(title, description, pagePath string, updated time.Tim
 
 // newItem converts a video to a feed item.
 func (h *Handler) newItem(f *feed, v *catalog.Video) item {
+	const smallSize, largeSize = false, true
 	origin := f.origin
 	it := item{
 		Video:     v,
 		page:      origin + links.Page(v),
 		embed:     origin + links.Embed(v),
-		thumbnail: origin + links.Thumbnail(v, false), // the small size
-		preview:   origin + links.Thumbnail(v, true),  // the large size
+		thumbnail: origin + links.Thumbnail(v, smallSize),
+		preview:   origin + links.Thumbnail(v, largeSize),
 		published: v.Published,
 	}
 	if it.published.IsZero() {

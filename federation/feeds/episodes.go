@@ -29,8 +29,8 @@ func (h *Handler) loadPodcast(ctx context.Context, f *feed) (err error) {
 	// An audio-only podcast offers each episode's audio as the main file, and its video as the
 	// alternate.
 	for n := range f.items {
-		if i := &f.items[n]; f.podcast.AudioOnly && i.alternate.url != "" {
-			i.media, i.alternate = i.alternate, i.media
+		if it := &f.items[n]; f.podcast.AudioOnly && it.alternate.url != "" {
+			it.media, it.alternate = it.alternate, it.media
 		}
 	}
 	return nil
@@ -40,9 +40,10 @@ func (h *Handler) loadPodcast(ctx context.Context, f *feed) (err error) {
 // returns an audio-only file.
 func (h *Handler) mediaFiles(f *feed, v *catalog.Video) (main, audio mediaFile) {
 	main, audio = h.mp4Files(f, v)
-	mp3Size, unreadable := h.MP3Size(v), main.size == 0
+	mp3Size := h.MP3Size(v) // 0 if there is no MP3 file
+	unreadable := main.size == 0
 	if unreadable {
-		// The file's size is unknown, so estimate it from the sizes of the recordings.
+		// The size is unknown because the file cannot be read, so estimate it from the recordings.
 		for _, r := range v.Recordings {
 			main.size += links.ShownBytes(v, r)
 		}
@@ -52,12 +53,12 @@ func (h *Handler) mediaFiles(f *feed, v *catalog.Video) (main, audio mediaFile) 
 		switch {
 		case mp3Size > 0:
 			return main, f.mp3File(v, mp3Size)
-		case audio.size == 0:
+		case audio.size == 0: // no audio-only file is known
 			return main, mediaFile{}
 		}
 		return main, audio
 	}
-	// Without video, the main file is the audio file.
+	// Without video, the audio-only file is returned as the main file, and there is no second file.
 	//
 	// If the episode's file cannot be read, for example because it is stored only in a bucket, its
 	// codec is unknown. Guess that it is MP3 if the item that was added to this channel's feed just
@@ -83,8 +84,7 @@ func (f *feed) lastItemIsMP3() bool {
 }
 
 // mp4Files returns a replay's MP4 files, with sizes of 0 if they are unknown. It prefers ordinary
-// files, because some podcast apps cannot play fragmented ones. An episode's GUID does not depend on
-// that choice.
+// MP4 files ("web videos"), because some podcast apps cannot play fragmented ones.
 func (h *Handler) mp4Files(f *feed, v *catalog.Video) (main, audio mediaFile) {
 	main = mediaFile{url: f.origin + links.WebVideo(v), contentType: typeMP4}
 	audio = mediaFile{url: f.origin + links.WebVideoEpisode(v), contentType: typeM4A}
@@ -116,6 +116,9 @@ func (f *feed) category() xmlElement {
 	return element
 }
 
+// alternateEnclosure returns the podcast:alternateEnclosure element for m. isDefault is the text of
+// its "default" attribute. The arguments of newElement are the element's name, its text, and then
+// pairs of an attribute's name and value.
 func (m mediaFile) alternateEnclosure(isDefault string) xmlElement {
 	return newElement("podcast:alternateEnclosure", "", "type", m.contentType, "length", formatPositive(m.size), "default", isDefault).
 		withChildren(newElement("podcast:source", "", "uri", m.url))

@@ -59,8 +59,9 @@ func Playlist(v *catalog.Video) string {
 
 // FederatedQuery returns the query string, including the "?", to append to the Playlist and Hashes
 // URLs that are sent to remote instances. For a live stream it is m3u8.RewindQuery, which makes the
-// playlist cover the rewind window. For an audio-only replay it is m3u8.MirrorQuery, which adds a
-// suffix to the names of any MPEG-TS segments. It is empty for a replay with video.
+// playlist cover the rewind window. For an audio-only replay it is m3u8.MirrorQuery, which adds
+// ".mp4" to the names of any MPEG-TS segments, so that PeerTube can mirror them. It is empty for a
+// replay with video.
 func FederatedQuery(v *catalog.Video) string {
 	switch {
 	case v.IsLive:
