@@ -1,6 +1,7 @@
 package discussion
 
 import (
+	"regexp"
 	"slices"
 	"strings"
 	"unicode"
@@ -9,6 +10,13 @@ import (
 	"golang.org/x/net/html/atom"
 
 	"shoal/federation/activitypub"
+)
+
+var (
+	// sourceLineBreaks matches line breaks in HTML source, which count only as a space.
+	sourceLineBreaks = regexp.MustCompile(`[\r\n]+`)
+	// paddedLineBreak matches a line break of the result, with the spaces around it.
+	paddedLineBreak = regexp.MustCompile(` *\n *`)
 )
 
 // noteText returns a note's content as text. PeerTube sends the Markdown source and Mastodon sends
@@ -56,14 +64,13 @@ func htmlToText(source string) string {
 		kind := z.Next()
 		if kind == html.ErrorToken { // EOF, the only error possible with a string
 			out.WriteString(label.String())
-			return strings.TrimSpace(out.String())
+			return strings.TrimSpace(paddedLineBreak.ReplaceAllString(out.String(), "\n"))
 		}
 		t := z.Token()
 		switch kind {
 		case html.TextToken:
 			if skipDepth == 0 {
-				// A line break in the HTML source is only a space.
-				write(strings.Join(strings.FieldsFunc(t.Data, func(r rune) bool { return r == '\n' || r == '\r' }), " "))
+				write(sourceLineBreaks.ReplaceAllString(t.Data, " "))
 			}
 		case html.StartTagToken, html.SelfClosingTagToken:
 			switch t.DataAtom {

@@ -24,6 +24,7 @@ func TestHTMLToText(t *testing.T) {
 	for source, want := range texts {
 		checkEqual(t, source, htmlToText(source), want)
 	}
+	checkEqual(t, "line breaks beside tags", htmlToText("<p>very\n<b>good</b>\ntalk\n</p>\n<p>Thanks</p>"), "very good talk\n\nThanks")
 	checkEqual(t, "source text", noteText(&activitypub.Note{Content: "a < b\n*c*", MediaType: "text/markdown"}), "a < b\n*c*")
 	checkEqual(t, "with a warning", noteText(&activitypub.Note{Content: "<p>The end</p>", Summary: "Spoiler"}), "Spoiler\n\nThe end")
 }
