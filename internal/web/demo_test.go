@@ -377,7 +377,7 @@ func stopDemoServers(t *testing.T, d *runningDemo) {
 	// A refusal disappears when the server returns without a click on this page.
 	p.Click("#node-" + servingServer(p) + " button")
 	p.Wait(waitTimeout, visible("#problem"))
-	d.expectStatus("nodes/"+stopped+"/start", d.secret, http.StatusNoContent)
+	d.expectStatus("nodes/"+stopped+"/start", d.secret, http.StatusOK)
 	p.Wait(waitTimeout, `!document.querySelector('.stopped') && document.querySelector('#problem').hidden`)
 	checkReportedPause(t, p, stopped)
 }
