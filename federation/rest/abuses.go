@@ -153,7 +153,7 @@ func (c *call) abuseOf(report *moderation.Report, asModerator bool) (reply shape
 			Title:   report.About.Title,
 			Account: report.About.Account,
 			URL:     report.About.URL,
-			Passed:  shape.Time(report.Passed),
+			Passed:  shape.Time(report.Passed), // when the report was forwarded to the content's instance
 		},
 	}
 	if !asModerator && report.About.Kind != moderation.OfAccount {
@@ -231,7 +231,7 @@ func (c *call) abuseComment(report *moderation.Report, author *shape.Account) *s
 // abuseVideo describes a reported video. A negative start or end time means that the reporter gave
 // no time. The counts are the number of reports about the same video (Same), and this report's
 // position among them (Nth).
-func (c *call) abuseVideo(report *moderation.Report, n moderation.Counts) (*shape.AbuseVideo, error) {
+func (c *call) abuseVideo(report *moderation.Report, counts moderation.Counts) (*shape.AbuseVideo, error) {
 	seconds := func(n int64) *int64 {
 		if n < 0 {
 			return nil
@@ -243,8 +243,8 @@ func (c *call) abuseVideo(report *moderation.Report, n moderation.Counts) (*shap
 		Name:         report.About.Title,
 		StartAt:      seconds(report.Start),
 		EndAt:        seconds(report.Until),
-		CountReports: n.Same,
-		NthReport:    n.Nth,
+		CountReports: counts.Same,
+		NthReport:    counts.Nth,
 	}
 	v, err := c.api.catalog.Video(c.Context(), report.About.Ref)
 	if errors.Is(err, catalog.ErrNotFound) {
@@ -274,8 +274,9 @@ func (c *call) accountOrStub(name string) (*shape.Account, error) {
 }
 
 func (a *API) postAbuse(c *call, _ *None, b *shape.NewAbuse) (reply shape.CreatedAbuse, err error) {
-	// Start and Until mark the reported section of a video, in seconds. -1 means not given.
-	report := moderation.Report{Reporter: c.User.Name, Text: b.Reason, Categories: b.PredefinedReasons, Start: -1, Until: -1}
+	// Start and Until mark the reported section of a video, in seconds.
+	const noTime = -1
+	report := moderation.Report{Reporter: c.User.Name, Text: b.Reason, Categories: b.PredefinedReasons, Start: noTime, Until: noTime}
 	switch {
 	case b.Video != nil && b.Comment == nil && b.Account == nil:
 		ref := strconv.FormatInt(b.Video.ID, 10)
@@ -287,7 +288,7 @@ func (a *API) postAbuse(c *call, _ *None, b *shape.NewAbuse) (reply shape.Create
 			return reply, api.Errorf(http.StatusNotFound, "Video not found")
 		}
 		report.About = moderation.Video(&v)
-		report.Start, report.Until = valueOr(b.Video.StartAt, -1), valueOr(b.Video.EndAt, -1)
+		report.Start, report.Until = valueOr(b.Video.StartAt, noTime), valueOr(b.Video.EndAt, noTime)
 	case b.Comment != nil && b.Video == nil && b.Account == nil:
 		if err := c.checkCanReportComment(b.Comment.ID); err != nil {
 			return reply, err

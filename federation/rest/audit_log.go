@@ -62,7 +62,7 @@ func (c *call) needsAuditEntry() bool {
 		return true
 	case api.Owner:
 		return !c.actsAsCrew() && !c.ownsSubject()
-	default: // open to any user
+	default: // any user may call the route, so its handler marks moderation by setting a target
 		return hasTarget
 	}
 }

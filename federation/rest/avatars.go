@@ -268,7 +268,8 @@ func (c *call) imagePath(slot avatars.Slot, remoteURL string) string {
 		return all[len(all)-1].Path
 	}
 	// The sizes are sorted smallest first. A remote avatar has only one size.
-	return all[min(1, len(all)-1)].Path
+	const secondSmallest = 1
+	return all[min(secondSmallest, len(all)-1)].Path
 }
 
 // remoteImagePath returns the path at which this node proxies a remote avatar or banner. The path

@@ -237,8 +237,8 @@ func (c *call) block(b moderation.Block, personal bool) (None, error) {
 	c.Audit(blockTarget(&b), b.Reason)
 	b.Owner, b.Setter = c.blockOwner(personal), c.User.Name
 	m := c.api.Moderator
-	// Without federation, and for a mute, storing the block is enough. Otherwise the moderation
-	// service (Office) also removes the target's videos and follows.
+	// m.Moderation only stores the block. That is enough for a mute, and without federation (Office
+	// is nil). m.Office also removes the target's videos and follows.
 	if personal || m.Office == nil {
 		_, err := m.Moderation.Block(c.Context(), b)
 		return None{}, err

@@ -181,8 +181,8 @@ func (a *API) deleteCollaborator(c *call, q *removalQuery, _ *None) (None, error
 		return None{}, err
 	}
 	// A member may know secrets, such as secret links, that would still work after the removal.
-	// Around revokes them before the removal, so that a failed request can be repeated. It revokes
-	// again afterwards, to cover any secret that the member has read in between.
+	// grants.Around calls revoke before the removal, so that a failed request can be repeated. It
+	// calls revoke again afterwards, to cover any secret that the member has read in between.
 	revoke := func() (grants.Outcome, error) { return a.grants.LeaveCrews(ctx, user, m) }
 	_, err = grants.Around(revoke, func() error { return a.catalog.RemoveCrew(ctx, m.ID) })
 	if err != nil {

@@ -277,7 +277,7 @@ func (a *API) getThread(c *call, _ *None, _ *None) (shape.CommentTree, error) {
 	if err != nil {
 		return shape.CommentTree{}, err
 	}
-	// Group the comments by their parent's ID. The first comment is the top of the thread.
+	// Group the comments by their parent's ID. all[0] is the thread's top-level comment.
 	replies := map[int64][]*comments.Comment{}
 	for i := range all {
 		replies[all[i].ReplyTo] = append(replies[all[i].ReplyTo], &all[i])
@@ -387,7 +387,8 @@ type commentsQuery struct {
 }
 
 func (a *API) getComments(c *call, q *commentsQuery, _ *None) (shape.Page[shape.Comment], error) {
-	return c.listComments(q, "")
+	const anyOwner = ""
+	return c.listComments(q, anyOwner)
 }
 
 func (a *API) getMyComments(c *call, q *commentsQuery, _ *None) (shape.Page[shape.Comment], error) {

@@ -39,7 +39,7 @@ func (c *call) endpoints() []shape.Endpoint {
 		shown := shape.Endpoint{Protocol: e.Protocol, Fields: []shape.EndpointField{}}
 		for _, f := range e.Fields {
 			if (f.Name == "play" || f.Name == "listen") && auth.NeedsToken(&c.Video) {
-				continue // the URL would not work without a token
+				continue // these are playback URLs, which would not work without a token
 			}
 			shown.Fields = append(shown.Fields, c.endpointField(f, e.Listener))
 		}
@@ -63,16 +63,20 @@ func (c *call) endpointField(f Field, listener netip.AddrPort) shape.EndpointFie
 func (c *call) expandTemplate(f Field, listener netip.AddrPort) string {
 	template, origin := f.Value, c.shareOrigin()
 	host, port, key := c.Origin.Hostname(), strconv.Itoa(int(listener.Port())), c.Video.Live.Key
+	// The steps below can each replace the host, and the last one that applies wins.
+	//
 	// Prefer the node's address on the caller's local network, which is where the encoder is. The
 	// "listen" URL is an exception, because it is for radio listeners, who may be anywhere.
 	if local := c.encoderOrigin(); local != c.Origin && f.Name != "listen" {
 		host, origin = local.Hostname(), local
 	}
-	// The floating IP reaches only a protocol that runs over HTTP or listens on all addresses.
-	if addr, ok := c.preferredFloatingIP(); ok && (!listener.IsValid() || listener.Addr().IsUnspecified()) {
+	// The floating IP is the cluster's address that moves to a working node. It reaches only a
+	// protocol that runs over HTTP or listens on all addresses.
+	runsOverHTTP := !listener.IsValid()
+	if addr, ok := c.preferredFloatingIP(); ok && (runsOverHTTP || listener.Addr().IsUnspecified()) {
 		host = addr.String()
 	}
-	// A loopback listener is reachable only at its own IP address.
+	// A loopback listener is reachable at no IP address but its own. A host name is left as it is.
 	if _, err := netip.ParseAddr(host); err == nil && listener.Addr().Unmap().IsLoopback() {
 		host = listener.Addr().Unmap().String()
 	}

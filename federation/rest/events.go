@@ -25,9 +25,9 @@ import (
 
 const codeAlreadyLive = "already_live"
 
-// releaseTimeout limits how long the End stream handler (postEnd) waits for the stream to return to
-// rehearsal before it ends the broadcast.
-const releaseTimeout = 3 * time.Second
+// returnToRehearsalTimeout limits how long the End stream handler (postEnd) waits for the stream to
+// return to rehearsal before it ends the broadcast.
+const returnToRehearsalTimeout = 3 * time.Second
 
 // eventOperations lists the routes for rehearsals, start times and the archive of past events.
 func (a *API) eventOperations() []api.Operation {
@@ -239,21 +239,22 @@ func (c *call) addEventStatus(reply *shape.Live, v *catalog.Video, status *broad
 // addBreakStatus adds to the reply whether the stream is on a break or has lost its source. For a
 // delayed broadcast, it also sets e's break fields to what the viewers see.
 func (c *call) addBreakStatus(reply *shape.Live, v *catalog.Video, status *broadcast.Status, e *catalog.Event) {
-	// Viewers see an interruption as a break if the owner has paused the stream, or if the
-	// broadcast is set to wait for an absent encoder. Absence is the length of that wait.
-	allowsBreaks := e.Absence > 0 || e.Paused
+	// showsAsBreak says whether viewers would see an interruption as a break. They do if the owner
+	// has paused the stream, or if the broadcast is set to wait for an absent encoder. Absence is
+	// the length of that wait.
+	showsAsBreak := e.Absence > 0 || e.Paused
 	if p := status.Playout; p != nil {
-		// This node plays the broadcast with a safety delay. Describe the moment that its viewers
-		// are watching, instead of the present.
+		// This node holds the media back for a fixed time (a safety delay). Playout describes the
+		// moment that its viewers are watching, so use that instead of the present.
 		e.Paused, e.BreakMessage = p.OnBreak, p.BreakMessage
-		allowsBreaks = p.Interrupted && (e.Absence > 0 || e.Paused)
-	} else if lives, ok := c.api.Lives.(breakReporter); ok && allowsBreaks && lives.Interrupted(status) {
+		showsAsBreak = p.Interrupted && (e.Absence > 0 || e.Paused)
+	} else if lives, ok := c.api.Lives.(breakReporter); ok && showsAsBreak && lives.Interrupted(status) {
 		// If another node receives the stream, this node's own status may still say "live".
 		reply.State = broadcast.Interrupted.String()
 	}
 	// A break that the owner has not started means that the source was lost, unless the encoder is
 	// just returning from a break.
-	if allowsBreaks && reply.State == broadcast.Interrupted.String() {
+	if showsAsBreak && reply.State == broadcast.Interrupted.String() {
 		reply.OnBreak, reply.BreakMessage = true, e.BreakMessage
 		reply.SourceLost = !e.Paused && !c.isResuming(v)
 	}
@@ -267,7 +268,8 @@ func (c *call) isResuming(v *catalog.Video) bool {
 	return ok && s.State == broadcast.Running
 }
 
-// sessionEnd returns when a session ended, or nil if the UUID is empty.
+// sessionEnd returns when a session (one broadcast) ended, or nil if the UUID is empty. The result
+// is cached until the catalog changes.
 func (c *call) sessionEnd(uuid string) (*time.Time, error) {
 	if uuid == "" {
 		return nil, nil
@@ -291,15 +293,15 @@ func (c *call) rehearsalStatus(v *catalog.Video, rehearsalsOn bool) (broadcast.S
 	if !isExpected || !c.mayRehearse(v) {
 		return broadcast.Status{}, false
 	}
-	s, ok := c.api.inspect(c.Context(), id)
-	if !ok {
+	s, hasStarted := c.api.inspect(c.Context(), id) // unlike Lives.Get, this can ask another node
+	if !hasStarted {
 		// No rehearsal has started. Findings are the problems detected with an encoder. If there
 		// are any, another node has rejected the encoder, and the studio should show why.
 		return s, len(s.Vitals.Findings) > 0
 	}
-	last, _ := c.api.Lives.Get(v.LiveID())
-	hasNoBroadcast := last.Started.IsZero()
-	isMoreRecent := s.State == broadcast.Running || hasNoBroadcast || s.Since.After(last.Since)
+	lastBroadcast, _ := c.api.Lives.Get(v.LiveID())
+	hasNoBroadcast := lastBroadcast.Started.IsZero()
+	isMoreRecent := s.State == broadcast.Running || hasNoBroadcast || s.Since.After(lastBroadcast.Since)
 	return s, isMoreRecent
 }
 
@@ -312,7 +314,8 @@ func (c *call) addRehearsalHealth(studio *shape.Studio, status *broadcast.Status
 	studio.Samples = studio.Samples[:0]
 	// Drop the findings of the broadcast, if there is one. Otherwise keep the findings, because they
 	// explain why no broadcast has started.
-	if session != nil {
+	hasBroadcast := session != nil
+	if hasBroadcast {
 		studio.Findings = studio.Findings[:0]
 	}
 	c.addBroadcastHealth(studio, status)
@@ -328,7 +331,8 @@ func (c *call) addRehearsalHealth(studio *shape.Studio, status *broadcast.Status
 	// Copy only the rehearsal's media format. The URLs are discarded, so they need no directory or
 	// token.
 	var format shape.Live
-	err := c.addBroadcastDetails(&format, status, "", "")
+	const noPlaylistDir, noTokenQuery = "", ""
+	err := c.addBroadcastDetails(&format, status, noPlaylistDir, noTokenQuery)
 	l := &studio.Live
 	l.Width, l.Height, l.VideoCodec, l.AudioCodec = format.Width, format.Height, format.VideoCodec, format.AudioCodec
 	return err

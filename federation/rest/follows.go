@@ -91,7 +91,7 @@ var followStates = map[follows.State]string{follows.Pending: "pending", follows.
 // followFilter converts a query to a filter. The boolean result is true if no follow can match.
 // Callers other than admins see only the accepted follows of the actor that represents the instance
 // itself.
-func (c *call) followFilter(q *followsQuery) (f follows.Filter, empty bool) {
+func (c *call) followFilter(q *followsQuery) (f follows.Filter, matchesNothing bool) {
 	// Old sorts the oldest follow first.
 	f = follows.Filter{Search: q.Search, Type: q.ActorType, Old: !strings.HasPrefix(q.Sort, "-")}
 	f.Start, f.Count = q.bounds()
@@ -104,18 +104,18 @@ func (c *call) followFilter(q *followsQuery) (f follows.Filter, empty bool) {
 		return f, false
 	}
 	accepted := follows.Accepted
-	empty = f.State != nil && *f.State != accepted
+	matchesNothing = f.State != nil && *f.State != accepted
 	f.Local, f.State = activitypub.InstanceName, &accepted
-	return f, empty
+	return f, matchesNothing
 }
 
 // listFollows returns a page of outgoing follows if outgoing is set, and of followers otherwise.
 func (c *call) listFollows(q *followsQuery, outgoing bool) (reply shape.Page[shape.Follow], err error) {
 	var list []follows.Follow
 	var total int
-	f, empty := c.followFilter(q)
+	f, matchesNothing := c.followFilter(q)
 	switch {
-	case empty || c.api.Follows == nil: // the list stays empty
+	case matchesNothing || c.api.Follows == nil: // the list stays empty
 	case outgoing:
 		// Omit the "quiet" follows, which are private and exist only for users' subscriptions.
 		f.Quiet = new(false)
@@ -127,7 +127,8 @@ func (c *call) listFollows(q *followsQuery, outgoing bool) (reply shape.Page[sha
 }
 
 func (a *API) getFollowing(c *call, q *followsQuery, _ *None) (shape.Page[shape.Follow], error) {
-	reply, err := c.listFollows(q, true)
+	const outgoing = true
+	reply, err := c.listFollows(q, outgoing)
 	if err != nil {
 		return reply, err
 	}
@@ -135,7 +136,8 @@ func (a *API) getFollowing(c *call, q *followsQuery, _ *None) (shape.Page[shape.
 }
 
 func (a *API) getFollowers(c *call, q *followsQuery, _ *None) (shape.Page[shape.Follow], error) {
-	return c.listFollows(q, false)
+	const outgoing = false
+	return c.listFollows(q, outgoing)
 }
 
 // maxScore is PeerTube's score for a follow without delivery failures.
@@ -189,7 +191,7 @@ func (a *API) postFollowing(c *call, _ *None, b *shape.NewFollows) (None, error)
 		return None{}, api.Invalid("hosts", "must list at least one instance when handles is empty")
 	}
 	c.Audit("instance "+strings.Join(slices.Concat(b.Hosts, b.Handles), ", "), "")
-	var refused []string
+	var refusalTexts []string
 	var lastRefusal *state.Refusal
 	follow := func(all []string, send func(context.Context, string) (follows.Follow, error)) error {
 		for _, item := range all {
@@ -200,15 +202,15 @@ func (a *API) postFollowing(c *call, _ *None, b *shape.NewFollows) (None, error)
 			if !errors.As(err, &lastRefusal) {
 				return err
 			}
-			refused = append(refused, lastRefusal.Text)
+			refusalTexts = append(refusalTexts, lastRefusal.Text)
 		}
 		return nil
 	}
 	if err := errors.Join(follow(b.Hosts, a.Flows.FollowHost), follow(b.Handles, a.Flows.FollowActor)); err != nil {
 		return None{}, err
 	}
-	if len(refused) > 0 {
-		return None{}, api.CodeErrorf(http.StatusBadRequest, lastRefusal.Code, strings.Join(refused, " "))
+	if len(refusalTexts) > 0 {
+		return None{}, api.CodeErrorf(http.StatusBadRequest, lastRefusal.Code, strings.Join(refusalTexts, " "))
 	}
 	return None{}, nil
 }

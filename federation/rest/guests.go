@@ -81,6 +81,8 @@ func (c *call) guestOrigin() api.Origin {
 	if isPublic {
 		return c.Origin
 	}
+	// c.Origin is the site's origin. shareOrigin is the same, with the floating IP as its host where
+	// that applies. encoderOrigin is the local address in the request, or c.Origin if there is none.
 	origin, listeners := c.shareOrigin(), c.api.currentListeners()
 	if origin == c.Origin {
 		// No floating IP applies. Prefer the local address that the caller used, because the public
@@ -105,7 +107,9 @@ func (c *call) guestOrigin() api.Origin {
 		}
 		name = ip.String()
 	}
-	port := portOf(origin) // keep the request's port, which may be forwarded to the listener
+	// An HTTP origin keeps its port, which may be forwarded to the listener. An untrusted origin has
+	// the HTTPS port, so it needs that of the HTTP listener instead.
+	port := portOf(origin)
 	if untrusted {
 		port = listeners.HTTP.Port()
 	}
@@ -140,9 +144,9 @@ func needsLookup(host string) bool {
 // addressForGuests returns the IP address at which the caller's network reaches the node. It
 // returns the zero Addr if the caller is not on a local network.
 func (c *call) addressForGuests() netip.Addr {
-	var local netip.Addr
+	var connectedTo netip.Addr
 	if a, ok := c.Context().Value(http.LocalAddrContextKey).(interface{ AddrPort() netip.AddrPort }); ok {
-		local = a.AddrPort().Addr().Unmap().WithZone("")
+		connectedTo = a.AddrPort().Addr().Unmap().WithZone("")
 	}
 	remote := api.RemoteAddr(c.Request)
 	if !nodes.SenderInHall(c.Request, remote) {
@@ -161,9 +165,9 @@ func (c *call) addressForGuests() netip.Addr {
 	// Prefer the address to which the caller connected, if it is an IPv4 address that other devices
 	// can use, or if the node has no list of its addresses. Otherwise use the first address in that
 	// list.
-	worksForOthers := local.Is4() && !local.IsLoopback()
+	worksForOthers := connectedTo.Is4() && !connectedTo.IsLoopback()
 	if worksForOthers || c.api.Hosts == nil {
-		return local
+		return connectedTo
 	}
 	var first netip.Addr
 	if hosts := c.api.Hosts(); len(hosts) > 0 {

@@ -120,7 +120,8 @@ func (c *call) newLive(b *shape.NewLive, settings *catalog.Settings) (details ca
 	return details, err
 }
 
-// replayPrivacy returns the requested privacy of the replay, or 0 if the request sets none.
+// replayPrivacy returns the requested privacy of the replay. If the request sets none, it returns 0
+// (catalog.InheritPrivacy), which makes the replay follow its stream.
 func replayPrivacy(b *shape.LiveChange, streamPrivacy catalog.Privacy) (catalog.Privacy, error) {
 	// A replay follows its stream's privacy unless it has settings of its own. If the request also
 	// says so explicitly, the two must agree.
@@ -209,14 +210,16 @@ func (a *API) getLive(c *call, _ *None, _ *None) (shape.LiveVideo, error) {
 const maxRTMPURLs = 8
 
 // rtmpURLs returns this node's RTMP URLs, starting with the host that the client used for this
-// request.
+// request. publishURLs extends this list to the whole cluster.
 func (c *call) rtmpURLs() []string {
 	names := []string{c.encoderOrigin().Hostname()}
 	if bound := c.api.RTMPAddr.Unmap(); bound.IsValid() && !bound.IsUnspecified() {
 		// RTMP listens on one address. Keep the requested host in the list, because it may reach
 		// that address through NAT or a proxy. The exception is a requested IP address with a
 		// loopback listener, which no other IP address reaches.
-		if _, err := netip.ParseAddr(names[0]); err == nil && bound.IsLoopback() {
+		_, parseErr := netip.ParseAddr(names[0])
+		requestedIP := parseErr == nil
+		if requestedIP && bound.IsLoopback() {
 			names = nil
 		}
 		names = append(names, bound.String())
@@ -283,7 +286,8 @@ func (a *API) getSessions(c *call, q *sessionsQuery, _ *None) (reply shape.Page[
 	if n <= 0 {
 		return reply, nil
 	}
-	sessions, _, err := a.catalog.Sessions(c.Context(), c.Video.UUID, catalog.Page{Start: total - q.Start - n, Count: n})
+	offsetFromNewest := total - q.Start - n
+	sessions, _, err := a.catalog.Sessions(c.Context(), c.Video.UUID, catalog.Page{Start: offsetFromNewest, Count: n})
 	if err != nil {
 		return reply, err
 	}

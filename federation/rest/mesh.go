@@ -65,8 +65,8 @@ func (c *call) lineAccess() LineAccess {
 // guestLineAccess returns the LineAccess of an ordinary viewer. A remote video has no limits.
 func (c *call) guestLineAccess() LineAccess {
 	switch a := c.api; {
-	case c.Video.Remote != nil:
-	case a.line != nil:
+	case c.Video.Remote != nil: // gets the zero value below
+	case a.line != nil: // set by UseLine
 		return a.line(c.Request, &c.Video)
 	case a.Full != nil:
 		return LineAccess{Full: a.Full(&c.Video)}
@@ -96,17 +96,19 @@ func (c *call) sharingOffers() (*shape.Mesh, *shape.Swarm) {
 	}
 	line := c.lineAccess()
 	path, preferred := c.api.Mesh.Offer(c.Request, media.LiveID(v.UUID))
-	// There is no offer if the viewer cannot join (the path is empty). In the sharing mode "auto",
-	// there is also none unless the viewer is asked to share now, or may have agreed earlier.
-	if path == "" || line.Automatic && !line.Ask && !line.MayShare {
+	canJoin := path != ""
+	// The viewer is asked to share now, or may have agreed earlier. In the sharing mode "auto", only
+	// such a viewer gets an offer.
+	sharesByConsent := line.Ask || line.MayShare
+	if !canJoin || line.Automatic && !sharesByConsent {
 		return nil, nil
 	}
 	// Sharing that needs the viewer's consent is never the player's default.
-	isOptional := line.Ask || line.MayShare
-	preferred = preferred && !isOptional
+	preferred = preferred && !sharesByConsent
 	switch {
 	case v.IsLive:
-		return &shape.Mesh{URL: path, Preferred: preferred, Ask: line.Ask, Full: line.FullForSharers, Prefill: isOptional}, nil
+		// Prefill tells the player to fill its buffer from peers instead of the node.
+		return &shape.Mesh{URL: path, Preferred: preferred, Ask: line.Ask, Full: line.FullForSharers, Prefill: sharesByConsent}, nil
 	// A swarm is identified by the video's playlist, so a video without a playlist has no swarm.
 	case links.Playlist(v) == "":
 		return nil, nil

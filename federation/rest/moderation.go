@@ -164,7 +164,8 @@ func (a *API) postPurge(c *call, _ *None, b *shape.Purge) (removed shape.Purged,
 		return removed, err
 	}
 	inCatalog := err == nil
-	// Both functions block first, so that no new content arrives during the purge.
+	// If a block is requested, both functions apply it first, so that no new content arrives during
+	// the purge.
 	if isRemote {
 		removed.Videos, err = a.purgeRemoteAccount(c, ctx, name, b)
 	} else {
@@ -246,6 +247,7 @@ func (a *API) putRules(c *call, _ *None, b *shape.ModerationRules) (None, error)
 	if err != nil {
 		return None{}, err
 	}
+	// NewHosts is true if new instances need a moderator's approval.
 	startsReviewingHosts := b.NewHosts && !previous.NewHosts
 	if startsReviewingHosts {
 		if err := c.acceptFollowedHosts(); err != nil {
@@ -305,7 +307,8 @@ func decideHost(s moderation.State) func(*call, *None, *None) (None, error) {
 			return None{}, api.ErrNotFederated
 		}
 		host := strings.ToLower(c.Request.PathValue("id"))
-		all, err := m.Moderation.Hosts(c.Context(), 0) // 0 selects all states
+		const anyState = 0
+		all, err := m.Moderation.Hosts(c.Context(), anyState)
 		if err != nil {
 			return None{}, err
 		}

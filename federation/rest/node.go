@@ -122,7 +122,7 @@ func (a *API) getLives(c *call, _ *None, _ *None) (shape.Lives, error) {
 			return all, err
 		}
 	}
-	for _, id := range a.Declared {
+	for _, id := range a.Declared { // the streams in the configuration file
 		if slices.ContainsFunc(running, func(s broadcast.Status) bool { return s.ID == id }) {
 			continue
 		}
@@ -192,6 +192,7 @@ func (c *call) renderPlayback(preview bool) (shape.Live, error) {
 	reply.Captions = c.liveCaptions()
 	reply.Discussion = c.discussion()
 	c.addDownloads(&reply, &c.Video)
+	// Credit names the server from which the stream is relayed, if any.
 	reply.Credit, reply.Languages = c.credit(reply.State), c.hasLanguages()
 	// The "line" is the node's Internet connection, which may have no room for another viewer.
 	line := c.lineAccess()
@@ -251,7 +252,9 @@ func (a *API) postUnlock(c *call, _ *None, b *shape.Unlock) (shape.Token, error)
 		return shape.Token{}, err
 	}
 	// The password grants access, not the caller's account, so the token must not name the user.
-	token, expires, err := c.api.auth.MediaToken(c.Context(), &c.Video, 0) // 0 selects the default lifetime
+	// tokenReply would name the user, so call auth directly.
+	const defaultLifetime = 0
+	token, expires, err := c.api.auth.MediaToken(c.Context(), &c.Video, defaultLifetime)
 	return shape.Token{Token: token, Expires: expires}, err
 }
 

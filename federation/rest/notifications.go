@@ -129,8 +129,8 @@ func (c *call) notificationOf(n *notices.Notice) (reply shape.Notification, err 
 	case notices.NewRequest:
 		reply.Registration = &shape.NoticedRegistration{ID: n.Ref, Username: n.Name}
 	case notices.NewUser:
-		a, e := c.accountOrStub(n.Name)
-		reply.Account, err = &a.Actor, e
+		account, lookupErr := c.accountOrStub(n.Name)
+		reply.Account, err = &account.Actor, lookupErr
 	case notices.HostWaiting:
 		reply.Shoal = &shape.NotificationInstance{Host: n.Name}
 	}
@@ -138,8 +138,8 @@ func (c *call) notificationOf(n *notices.Notice) (reply shape.Notification, err 
 }
 
 // notificationVideo returns a video's summary, or nil if it is deleted or hidden from the caller. A
-// reported video is returned only to a moderator or to a caller who may list it, because the
-// reporter may have guessed its ID.
+// video in an abuse report (isReport) is returned only to a moderator or to a caller who may list
+// it, because the reporter may have guessed its ID.
 func (c *call) notificationVideo(ref string, isReport bool) (*shape.NoticedVideo, error) {
 	v, err := c.api.catalog.Video(c.Context(), ref)
 	switch {

@@ -166,13 +166,15 @@ func (c *call) findPlaylist(ref string) error {
 	isModerator := c.User != nil && auth.CanModerate(*c.User)
 	// p.Later is true for the built-in Watch later playlist.
 	canManage := isOwner || (isModerator && !p.Later)
+	isRemote := p.URL != ""
+	needsOwner := c.Op.Access == api.Owner // the route changes the playlist
 	switch {
-	case p.URL != "" && c.Op.Access == api.Owner: // only a remote playlist has a URL
+	case isRemote && needsOwner:
 		return api.Errorf(http.StatusForbidden, "Playlists from remote instances cannot be modified.")
-	case canManage:
+	case canManage: // allowed
 	case !p.SharedAs(ref): // private, or unlisted and requested by its guessable numeric ID
 		return playlists.ErrNotFound
-	case c.Op.Access == api.Owner:
+	case needsOwner:
 		return api.Errorf(http.StatusForbidden, "You don't have permission to manage another user's content.")
 	}
 	return nil
@@ -303,7 +305,7 @@ func (a *API) getPlaylistVideos(c *call, q *page, _ *None) (shape.Page[shape.Pla
 		return empty, err
 	}
 	videos := make([]catalog.Video, len(elements))
-	kinds := make([]int, len(elements))
+	elementTypes := make([]int, len(elements))
 	for i := range elements {
 		v, err := a.catalog.Video(c.Context(), strconv.FormatInt(elements[i].Video, 10))
 		isDeleted := errors.Is(err, catalog.ErrNotFound) // since the elements were read
@@ -312,11 +314,11 @@ func (a *API) getPlaylistVideos(c *call, q *page, _ *None) (shape.Page[shape.Pla
 		}
 		switch {
 		case isDeleted || auth.CanWatch(c.Caller(), &v) != auth.Open:
-			kinds[i] = elementPrivate
+			elementTypes[i] = elementPrivate
 		case isVideoMuted(&v, muted):
-			kinds[i] = elementUnavailable
+			elementTypes[i] = elementUnavailable
 		default:
-			videos[i] = v // kinds[i] stays elementRegular
+			videos[i] = v // elementTypes[i] stays elementRegular
 		}
 	}
 	if err := c.loadTallies(videos); err != nil {
@@ -324,8 +326,8 @@ func (a *API) getPlaylistVideos(c *call, q *page, _ *None) (shape.Page[shape.Pla
 	}
 	replies := make([]shape.PlaylistElement, len(elements))
 	for i, e := range elements {
-		replies[i] = shape.PlaylistElement{ID: e.ID, Position: e.Position, Start: e.Start, Stop: e.Stop, Type: kinds[i]}
-		if kinds[i] == elementRegular {
+		replies[i] = shape.PlaylistElement{ID: e.ID, Position: e.Position, Start: e.Start, Stop: e.Stop, Type: elementTypes[i]}
+		if elementTypes[i] == elementRegular {
 			v := c.videoSummary(&videos[i])
 			// Include the state, because playlists also contain waiting and ended streams.
 			state := shape.Named(shape.States, int64(videos[i].State))

@@ -37,7 +37,8 @@ func (c *call) preferredFloatingIP() (netip.Addr, bool) {
 	// The floating IP replaces an IP address, unless that would swap a public address for a private one.
 	if host, err := netip.ParseAddr(name); err == nil {
 		hostIsPublic := host.IsGlobalUnicast() && !host.IsPrivate()
-		return addr, !hostIsPublic || !addr.IsPrivate()
+		swapsPublicForPrivate := hostIsPublic && addr.IsPrivate()
+		return addr, !swapsPublicForPrivate
 	}
 	// It replaces a name only if that name works on the local network alone.
 	return addr, isLoopback(name) || strings.HasSuffix(name, ".local") || !strings.Contains(name, ".")
@@ -56,8 +57,8 @@ func (c *call) shareOrigin() api.Origin {
 
 // encoderOrigin returns the origin at which an encoder on the caller's network reaches this node.
 // If the request came directly over the local network, that is the origin that the request used.
-// Otherwise it is c.Origin. The local origin is preferred because the public URL may lead to a node
-// on the Internet, and a venue's stream would then travel there and back.
+// Otherwise it is c.Origin, the site's origin. The local origin is preferred because a configured
+// public URL may lead to a node on the Internet, and a venue's stream would travel there and back.
 func (c *call) encoderOrigin() api.Origin {
 	r := c.Request
 	local := api.Origin{Scheme: "http", Host: strings.ToLower(r.Host)}
@@ -68,11 +69,12 @@ func (c *call) encoderOrigin() api.Origin {
 	_, parseErr := netip.ParseAddr(name)
 	_, isHall := c.usesCertifiedName() // the "hall" name resolves to the node's private address
 	isDomain := parseErr != nil && !listen.IsLocalName(name)
-	isPublicName := name == c.Origin.Hostname() || isDomain && !isHall
+	isSiteHost := name == c.Origin.Hostname()
+	isPublicName := isDomain && !isHall
 	isProxied := r.Header.Get("X-Forwarded-For") != ""
 	// The request's host is of no use to a local encoder if it is malformed, is a public name,
-	// works only on this machine, or belongs to a proxy.
-	if !httpd.IsHost(r.Host) || isPublicName || isLoopback(name) || isProxied {
+	// works only on this machine, or belongs to a proxy. If it is c.Origin's host, c.Origin is kept.
+	if !httpd.IsHost(r.Host) || isSiteHost || isPublicName || isLoopback(name) || isProxied {
 		return c.Origin
 	}
 	return local
@@ -133,24 +135,25 @@ const maxPublishURLs = 64
 // publishURLs returns the RTMP URLs for encoders, starting with this node's URLs. A draining node
 // is omitted unless no other node is available.
 func (c *call) publishURLs() []string {
-	var servers []NodeAddresses
+	var servers []NodeAddresses // the cluster's media nodes, which Ways lists
 	if c.api.Ways != nil {
 		servers = c.api.Ways()
 	}
-	var localURLs, otherURLs []string
+	var ownURLs, otherURLs []string
 	// A standalone node has an empty list. In a cluster, this node is missing from it while draining.
 	listSelf := len(servers) == 0
 	for _, server := range servers {
 		listSelf = listSelf || server.Self
 		if server.Self {
-			localURLs = c.reachableRTMP(server)
+			ownURLs = c.reachableRTMP(server)
 		} else {
 			otherURLs = append(otherURLs, c.reachableRTMP(server)...)
 		}
 	}
 	var all []string
 	if listSelf || len(otherURLs) == 0 {
-		all = append(c.rtmpURLs(), localURLs...)
+		// Both lists are for this node. rtmpURLs starts with the host that the caller has used.
+		all = append(c.rtmpURLs(), ownURLs...)
 	}
 	all = c.withFloatingIP(append(all, otherURLs...))
 	var unique []string

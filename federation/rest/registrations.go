@@ -67,8 +67,9 @@ func (a *API) registrationOperations() []api.Operation {
 // codeSignupClosed is PeerTube's error code for closed registration.
 const codeSignupClosed = "signup_not_allowed"
 
-// checkCanRegister returns an error unless registration is currently possible in the given mode.
-func (c *call) checkCanRegister(mode moderation.Registration) error {
+// checkCanRegister returns an error unless the instance's registration mode is the one that the
+// route needs (Open or Approval), and the instance has room for another user.
+func (c *call) checkCanRegister(needed moderation.Registration) error {
 	rules, err := c.api.Moderator.Moderation.Rules(c.Context())
 	if err != nil {
 		return err
@@ -79,10 +80,10 @@ func (c *call) checkCanRegister(mode moderation.Registration) error {
 		return err
 	case rules.Registration == moderation.Closed || atUserLimit:
 		return api.CodeErrorf(http.StatusForbidden, codeSignupClosed, "Registration is closed on this instance.")
-	case rules.Registration != mode && mode == moderation.Open:
+	case rules.Registration != needed && needed == moderation.Open:
 		return api.CodeErrorf(http.StatusForbidden, codeSignupClosed,
 			"Registration requires approval. Submit a registration request instead.")
-	case rules.Registration != mode:
+	case rules.Registration != needed:
 		return api.CodeErrorf(http.StatusForbidden, codeSignupClosed, "Registration does not require approval. Register directly instead.")
 	}
 	return nil

@@ -162,8 +162,8 @@ func (c *call) videoSummary(v *catalog.Video) shape.Video {
 func (c *call) managedVideo(v *catalog.Video) shape.Video {
 	s := c.videoSummary(v)
 	// Shoal always reports PeerTube's flags waitTranscoding and blacklisted as false.
-	state, off := shape.Named(shape.States, int64(c.api.listing().StateOf(v))), false
-	s.State, s.WaitTranscoded, s.Blacklisted = &state, &off, &off
+	state, alwaysFalse := shape.Named(shape.States, int64(c.api.listing().StateOf(v))), false
+	s.State, s.WaitTranscoded, s.Blacklisted = &state, &alwaysFalse, &alwaysFalse
 	return s
 }
 
@@ -275,7 +275,7 @@ func (c *call) streamingPlaylists(v *catalog.Video) []shape.StreamingPlaylist {
 	}
 	if !v.IsLive && v.Remote == nil {
 		p.Files = append(p.Files, c.videoFile(v, c.api.Downloads.Size(v)))
-		for _, q := range c.qualities(v) {
+		for _, q := range c.qualities(v) { // the replay's files in other resolutions
 			f := c.videoFile(q.Of(v), q.Size)
 			// Each file needs its own ID, so put its height in the bits above the video's ID.
 			f.ID += int64(q.Height) << qualityIDShift
@@ -290,7 +290,7 @@ func (c *call) streamingPlaylists(v *catalog.Video) []shape.StreamingPlaylist {
 func (c *call) videoFile(v *catalog.Video, size int64) shape.VideoFile {
 	f := shape.VideoFile{ID: v.ID}
 	for _, r := range v.Recordings {
-		f.Size += links.ShownBytes(v, r)
+		f.Size += links.ShownBytes(v, r) // excludes what was trimmed
 		f.HasVideo = f.HasVideo || r.HasVideo
 		f.HasAudio = f.HasAudio || r.HasAudio
 		if r.Height > f.Height {

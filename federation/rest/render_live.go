@@ -101,8 +101,8 @@ func (c *call) renderLiveWithStatus(v *catalog.Video, status *broadcast.Status, 
 // directory of its playlists, and query holds any media token.
 func (c *call) addBroadcastDetails(reply *shape.Live, status *broadcast.Status, playlistDir, query string) error {
 	// Offer rewind (DVR) only if the broadcast is being recorded.
-	isOpen := status.State == broadcast.Running || status.State == broadcast.Interrupted
-	if c.isBeingRecorded(status) && isOpen {
+	isUnderWay := status.State == broadcast.Running || status.State == broadcast.Interrupted
+	if c.isBeingRecorded(status) && isUnderWay {
 		settings, err := c.api.catalog.Settings(c.Context())
 		if err != nil {
 			return err
@@ -115,7 +115,8 @@ func (c *call) addBroadcastDetails(reply *shape.Live, status *broadcast.Status, 
 	}
 	reply.Bitrate = status.Info.Rates[media.Main].Average
 	reply.Heights, reply.WithheldHeights = status.Info.Heights, status.Info.WithheldHeights
-	// Media that crosses a venue's uplink may arrive late, unless a safety delay absorbs that.
+	// AtVenue is true if the ingest node is at a venue and this node is outside it. The media then
+	// crosses the venue's uplink and may arrive late, unless a safety delay absorbs that.
 	reply.FromVenue = status.Playout == nil && c.api.AtVenue != nil && c.api.AtVenue(status.Node)
 	init := status.Info.Init
 	if init == nil { // no media has arrived, so the tracks are unknown
@@ -200,7 +201,8 @@ func stateOf(v *catalog.Video, s *broadcast.Status, hasStatus bool) string {
 	case hasStatus:
 		return s.ViewerState().String()
 	case v.State == catalog.Published:
-		// The stream's encoder is on another node, or has not reconnected after a restart.
+		// For a stream, Published means on the air, but this node has no status for it. The encoder
+		// is on another node, or has not reconnected after a restart.
 		return broadcast.Interrupted.String()
 	case v.State == catalog.LiveEnded:
 		return stateEnded

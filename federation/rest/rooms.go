@@ -75,8 +75,9 @@ func (c *call) rooms() (rooms []shape.Room, err error) {
 }
 
 // isReopened reports whether a one-time stream is waiting for a new broadcast after the one that s
-// describes. The catalog's state alone cannot tell: it also says "waiting" if that broadcast ran
-// without quorum and was never recorded there. The catalog must therefore have the broadcast's end.
+// describes. The catalog's state alone cannot tell. It is also "waiting" if that broadcast ran
+// while the node was cut off from its cluster, so that the catalog never learned of it. The catalog
+// must therefore also have the end of that broadcast (its session).
 func (c *call) isReopened(v *catalog.Video, s *broadcast.Status) bool {
 	if v.Live == nil || v.Live.Permanent || v.State != catalog.WaitingForLive {
 		return false

@@ -145,6 +145,7 @@ func orNilUUID(uuid string, err error) (string, error) {
 
 // searchCatalogChannels is like searchCatalogVideos, for channels.
 func (a *API) searchCatalogChannels(c *call, q *channelsQuery, _ *None) (shape.Page[shape.Channel], error) {
+	// Plain words are searched for in all channels. A handle (name@host) or a URL names one channel.
 	if _, _, ok := activitypub.ParseHandle(q.Search); !ok && !isHTTPURL(q.Search) {
 		return c.listChannels(q, "", catalog.LocalAndRemote)
 	}

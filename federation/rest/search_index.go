@@ -89,7 +89,7 @@ func (c *call) searchIndex(kind sepia.Kind, q *sepia.Query) (signer imageSigner,
 	if indexURL == "" {
 		return nil, nil, 0, errNoSearchIndex
 	}
-	accounts, hosts, err := c.api.Moderator.Moderation.InstanceBlocks(c.Context())
+	blockedAccounts, blockedHosts, err := c.api.Moderator.Moderation.InstanceBlocks(c.Context())
 	if err != nil {
 		return nil, nil, 0, err
 	}
@@ -99,8 +99,9 @@ func (c *call) searchIndex(kind sepia.Kind, q *sepia.Query) (signer imageSigner,
 	}
 	// Send only the instance's blocks to the index, because a user's mutes are private. The loop
 	// below filters the results by both.
-	q.BlockedAccounts, q.BlockedHosts = c.fullHandles(accounts), hosts
-	accounts, hosts = c.fullHandles(slices.Concat(accounts, muted.Accounts)), slices.Concat(hosts, muted.Hosts)
+	q.BlockedAccounts, q.BlockedHosts = c.fullHandles(blockedAccounts), blockedHosts
+	hiddenAccounts := c.fullHandles(slices.Concat(blockedAccounts, muted.Accounts))
+	hiddenHosts := slices.Concat(blockedHosts, muted.Hosts)
 	page, err := c.api.SearchIndex.Search(c.Context(), kind, q)
 	if err != nil {
 		return nil, nil, 0, err
@@ -111,7 +112,7 @@ func (c *call) searchIndex(kind sepia.Kind, q *sepia.Query) (signer imageSigner,
 			continue
 		}
 		isOwner := func(account string) bool { return strings.EqualFold(account, item.Owner().Handle()) }
-		if slices.Contains(hosts, item.Owner().Host) || slices.ContainsFunc(accounts, isOwner) {
+		if slices.Contains(hiddenHosts, item.Owner().Host) || slices.ContainsFunc(hiddenAccounts, isOwner) {
 			continue
 		}
 		video, isVideo := item.(*sepia.Video)

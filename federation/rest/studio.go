@@ -105,14 +105,15 @@ func (a *API) getStudio(c *call, _ *None, _ *None) (shape.Studio, error) {
 		return studio, err
 	}
 	var rehearsal *broadcast.Status
-	if s, ok := c.rehearsalStatus(v, studio.Rehearsal || studio.Paused); ok {
+	expectsRehearsal := studio.Rehearsal || studio.Paused // rehearsals are on, or there is a break
+	if s, ok := c.rehearsalStatus(v, expectsRehearsal); ok {
 		rehearsal = &s
 		if err := c.addRehearsalHealth(&studio, rehearsal); err != nil {
 			return studio, err
 		}
 	}
-	// No node has a status, but the catalog says that the broadcast is open. Make the summary agree
-	// with studio.State.
+	// If no node has a status but the catalog has an open broadcast, studio.State is "interrupted".
+	// studio.Status, a summary that is built from the empty status, must say the same.
 	if !hasStatus && studio.State == broadcast.Interrupted.String() {
 		status.State = broadcast.Interrupted
 	}
@@ -176,9 +177,10 @@ func findingOf(f vitals.Finding) shape.Finding {
 func (a *API) postEnd(c *call, _ *None, _ *None) (None, error) {
 	// Return to rehearsal before ending the broadcast, so that an encoder that reconnects at once
 	// does not go live. A failure must not keep the broadcast running.
-	ctx, cancel := context.WithTimeout(c.Context(), releaseTimeout)
+	ctx, cancel := context.WithTimeout(c.Context(), returnToRehearsalTimeout)
 	defer cancel()
-	if err := c.setReleased(ctx, false); err != nil {
+	const released = false // undoes Go live
+	if err := c.setReleased(ctx, released); err != nil {
 		a.Log.Warn("failed to return stream to rehearsal before ending it", "video", c.Video.UUID, "error", err)
 	}
 	err := a.Lives.End(c.Context(), c.Video.LiveID())

@@ -23,7 +23,7 @@ func (a *API) getStatuses(c *call, _ *None, _ *None) (streamStatuses, error) {
 	ctx, cancel := context.WithTimeout(c.Context(), statusListTimeout)
 	defer cancel()
 	reply := streamStatuses{map[string]status.StreamStatus{}}
-	for id, rehearses := range a.activeStreams() {
+	for id, hasRehearsal := range a.activeStreams() {
 		v, err := a.catalog.Video(c.Context(), string(id))
 		if catalog.IgnoreNotFound(err) != nil {
 			return reply, err
@@ -36,7 +36,7 @@ func (a *API) getStatuses(c *call, _ *None, _ *None) (streamStatuses, error) {
 		}
 		s, _ := a.inspect(ctx, id)
 		var rehearsal *broadcast.Status
-		if rehearses {
+		if hasRehearsal {
 			r, _ := a.inspect(ctx, catalog.RehearsalID(id))
 			rehearsal = &r
 		}
@@ -67,13 +67,16 @@ func (c *call) addInterruption(b *shape.VideoBase, v *catalog.Video) {
 	}
 	s, hasStatus := c.api.Lives.Get(v.LiveID())
 	live := shape.Live{State: stateOf(v, &s, hasStatus)}
-	// Another node's broadcast can still be marked as running here after it was interrupted. Trust
-	// that state only if the status names no ingest node, or if media has just arrived.
+	// s.Node is the node that receives the encoder's media. If that is another node, the state here
+	// can still be "running" after an interruption. Trust it only if s names no node, or if media
+	// has just arrived.
 	isStateReliable := s.Node == "" || time.Since(s.Info.Updated) < time.Second
 	if live.State == broadcast.Running.String() && isStateReliable {
 		return // the media is flowing, so the list needs no further read
 	}
-	_ = c.addEventStatus(&live, v, &s) // after an error, a break is shown as an interruption
+	// addEventStatus corrects live.State, and sets OnBreak and SourceLost. If it fails, a break is
+	// shown as an interruption.
+	_ = c.addEventStatus(&live, v, &s)
 	b.Interrupted, b.OnBreak = live.State == broadcast.Interrupted.String(), live.OnBreak
 	b.SourceLost = live.SourceLost
 }

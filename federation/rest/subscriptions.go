@@ -156,7 +156,7 @@ func (c *call) subscriptionsOf(channels ...catalog.Channel) ([]shape.Subscriptio
 	// channel. Stands returns the state of each such follow, by the channel's URL.
 	if c.api.Follows != nil && len(remote) > 0 {
 		var err error
-		if states, err = c.api.Follows.Stands(c.Context(), remote...); err != nil { // follow states
+		if states, err = c.api.Follows.Stands(c.Context(), remote...); err != nil {
 			return nil, err
 		}
 	}
@@ -332,11 +332,11 @@ func (c *call) loadFollowerCounts(channels ...catalog.Channel) error {
 		return err
 	}
 	if c.api.Follows != nil {
-		remote, err := c.api.Follows.HowMany(c.Context(), names...) // follower counts
+		remoteFollowers, err := c.api.Follows.HowMany(c.Context(), names...)
 		if err != nil {
 			return err
 		}
-		for name, n := range remote {
+		for name, n := range remoteFollowers {
 			counts[name] += n
 		}
 	}

@@ -94,11 +94,13 @@ func (a *API) thumbnailHandler(preview bool) func(*call, *None, *None) (api.Raw,
 		if err != nil {
 			return api.Raw{}, errNoImage
 		}
-		// The requested version may be outdated or not yet replicated to this node, so the current one
-		// (the video's Poster field) is always served. A local image can be withdrawn at any time, and
-		// version 0 is a generated placeholder.
+		// The current version (v.Poster) is always served, because the requested one may be outdated
+		// or not yet replicated to this node. The request only decides how long the reply is cached.
+		isCurrent := version == v.Poster
+		isPlaceholder := version == 0
+		canBeWithdrawn := v.Remote == nil // a local image's owner can remove it at any time
 		cache := cacheOneMinute
-		if v.Remote != nil && version == v.Poster && version != 0 {
+		if isCurrent && !isPlaceholder && !canBeWithdrawn {
 			cache = cacheForever
 		}
 		if auth.NeedsToken(&v) {
@@ -125,15 +127,16 @@ func (a *API) putPoster(c *call, q *posterQuery, b *api.ImageBody) (shape.Poster
 	if err != nil {
 		return shape.Poster{}, err
 	}
-	// A frame that the client captured automatically (q.Auto) is accepted only if the video has no
-	// thumbnail (Poster is 0) and is not a non-public stream. The frame is also ignored if it might
-	// show a talk that must not be recorded. The cutoff, which describes the media that must be
-	// withheld from viewers, reports that.
-	acceptsAuto := c.Video.Poster == 0 && c.Video.AllowsFrameCapture() && !cutoff.ForbidsThumbnail()
+	// A frame that the client captured automatically (q.Auto) is ignored in three cases: the video
+	// has a thumbnail, it is a stream that is not public (AllowsFrameCapture), or the frame might
+	// show a talk that must not be recorded (ForbidsThumbnail).
+	hasThumbnail := c.Video.Poster != 0
+	acceptsAuto := !hasThumbnail && c.Video.AllowsFrameCapture() && !cutoff.ForbidsThumbnail()
 	if q.Auto && !acceptsAuto {
 		return shape.Poster{Poster: links.Thumbnail(&c.Video, previewSize)}, nil
 	}
-	version, err := c.storeThumbnail(c.Video.UUID, *b, "", q.Auto)
+	const noField = "" // the image is the whole body
+	version, err := c.storeThumbnail(c.Video.UUID, *b, noField, q.Auto)
 	if err != nil {
 		return shape.Poster{}, err
 	}
@@ -190,7 +193,8 @@ func (c *call) addThumbnailChange(change *catalog.VideoChange, metadata *shape.V
 	if file == nil {
 		return nil
 	}
-	version, err := c.storeThumbnail(video, file.Data, field, false)
+	const isCapturedFrame = false
+	version, err := c.storeThumbnail(video, file.Data, field, isCapturedFrame)
 	if err == nil {
 		change.Poster = &version
 	}

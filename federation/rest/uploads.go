@@ -215,7 +215,7 @@ var (
 	// uploadName matches ID.NODE, or only the ID, and captures the ID.
 	uploadName = regexp.MustCompile(`^([0-9a-f-]{36})(?:\..*)?$`)
 	// contentRange matches a Content-Range header (RFC 9110, section 14.4). A range of "*" queries
-	// progress.
+	// progress. The first group is the chunk's offset, which is empty for "*".
 	contentRange = regexp.MustCompile(`^bytes (?:(\d{1,15})-(\d{1,15})|\*)/(\d{1,15}|\*)$`)
 )
 
@@ -246,8 +246,9 @@ func (a *API) putUpload(c *call) error {
 		isProxied := !c.Request.ProtoAtLeast(1, 1) || c.Request.Header.Get("X-Forwarded-For") != ""
 		if errors.Is(err, uploads.ErrFormat) && isProxied {
 			// If the node stops reading, nginx sends its own 502 instead of the node's error. Read
-			// and discard the rest of the chunk, which is at most 8 MiB from the web UI.
-			_, _ = io.CopyN(io.Discard, c.Request.Body, 8<<20)
+			// and discard the rest of the chunk.
+			const maxChunkFromWebUI = 8 << 20
+			_, _ = io.CopyN(io.Discard, c.Request.Body, maxChunkFromWebUI)
 		}
 		// Two errors are handled below. After a wrong offset, the reply tells the client where to
 		// continue. An upload that is not found may already have become a video.
@@ -286,7 +287,8 @@ func (c *call) receiveError(err error) error {
 	return api.ConvertReadError(err)
 }
 
-// completeUpload finishes a fully received upload and responds with the new video.
+// completeUpload finishes a fully received upload and responds with the new video. details is nil if
+// the metadata was sent when the upload began.
 func (c *call) completeUpload(id string, details *catalog.NewUpload) error {
 	v, err := c.api.Uploads.Complete(c.Context(), c.User.ID, id, details)
 	if err != nil {

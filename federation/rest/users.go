@@ -207,12 +207,11 @@ func (a *API) putUser(c *call, _ *None, b *shape.UserChange) (None, error) {
 	if change.Role == nil || updated.Role == catalog.Admin {
 		return None{}, nil
 	}
+	updated.Crew = c.TargetUser.Crew // UpdateUser's result lacks the user's crews
 	// The user may have lost the administrator role, so revoke the grants that needed that role.
-	// Depart takes the updated user and the former role. UpdateUser's result lacks the user's
-	// crews, so copy them. The last argument lists crew memberships to end, which applies only to
-	// blocked users.
-	updated.Crew = c.TargetUser.Crew
-	_, err = a.grants.Depart(ctx, updated, c.TargetUser.Role, nil)
+	// The nil is the list of crew memberships to end: a change of role ends none.
+	formerRole := c.TargetUser.Role
+	_, err = a.grants.Depart(ctx, updated, formerRole, nil)
 	return None{}, err
 }
 
@@ -228,8 +227,8 @@ func (a *API) deleteUser(c *call, _ *None, _ *None) (None, error) {
 		return None{}, err
 	}
 	// The user may know secrets, such as secret links, that would still work after the deletion.
-	// Around revokes them before the deletion, so that a failed request can be repeated. It revokes
-	// again afterwards, to cover any secret that the user has read in between.
+	// grants.Around calls revoke before the deletion, so that a failed request can be repeated. It
+	// calls revoke again afterwards, to cover any secret that the user has read in between.
 	revoke := func() (grants.Outcome, error) { return a.revokeUser(ctx, c.TargetUser, memberships) }
 	_, err = grants.Around(revoke, func() error {
 		removed, err := a.catalog.DeleteUser(ctx, c.TargetUser.ID)
@@ -250,6 +249,7 @@ func (a *API) blockUser(c *call, _ *None, b *shape.Block) (None, error) {
 	return None{}, err
 }
 
+// blockAndReport is like blockUser, and also replies with what happened to the user's grants.
 func (a *API) blockAndReport(c *call, _ *None, b *shape.Block) (access.Outcome, error) {
 	outcome, err := a.block(c, b)
 	if err != nil {

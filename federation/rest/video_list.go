@@ -72,7 +72,7 @@ const includeUnpublished = 1
 
 // videoFilter converts a query to a catalog filter. The boolean result is true if no video can
 // match the query.
-func (c *call) videoFilter(q *videosQuery) (f catalog.VideoFilter, empty bool, err error) {
+func (c *call) videoFilter(q *videosQuery) (f catalog.VideoFilter, matchesNothing bool, err error) {
 	f = catalog.VideoFilter{
 		Viewer: c.Viewer(), IsLive: q.IsLive, Search: q.Search, Sort: q.Sort,
 		Tags: q.TagsOneOf, AllTags: q.TagsAllOf,
@@ -104,8 +104,9 @@ func (c *call) videoFilter(q *videosQuery) (f catalog.VideoFilter, empty bool, e
 		return f, false, err
 	}
 	f.HasFile = q.HasWebVideoFiles
-	lacksHLS := q.HasHLSFiles != nil && !*q.HasHLSFiles // no video does
-	return f, lacksHLS, nil
+	// Every video counts as having HLS files, so a query for those without them matches nothing.
+	asksForNoHLS := q.HasHLSFiles != nil && !*q.HasHLSFiles
+	return f, asksForNoHLS, nil
 }
 
 // localityFilter converts PeerTube's isLocal parameter. If the parameter is absent, both local and
@@ -125,21 +126,22 @@ func allStates() []catalog.VideoState {
 	return []catalog.VideoState{catalog.Published, catalog.WaitingForLive, catalog.LiveEnded, catalog.Processing, catalog.ProcessingFailed}
 }
 
-// listing returns the catalog, corrected for the streams that have ended without quorum.
+// listing returns a view of the catalog that also knows of the streams that have ended while this
+// node was cut off from its cluster. The catalog itself still has them as live.
 func (a *API) listing() listing.Catalog {
 	return listing.Catalog{Catalog: a.catalog, Broadcasts: a.Broadcasts}
 }
 
 // listVideos returns a page of videos for q. The narrow callback adds restrictions to the filter.
 func (c *call) listVideos(q *videosQuery, narrow func(*catalog.VideoFilter)) (shape.Page[shape.Video], error) {
-	f, empty, err := c.videoFilter(q)
+	f, matchesNothing, err := c.videoFilter(q)
 	if err != nil {
 		return shape.Page[shape.Video]{}, err
 	}
 	narrow(&f)
 	var videos []catalog.Video
 	var total int
-	if !empty {
+	if !matchesNothing {
 		if videos, total, err = c.api.listing().Videos(c.Context(), f); err != nil {
 			return shape.Page[shape.Video]{}, err
 		}

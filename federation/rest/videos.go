@@ -292,13 +292,14 @@ func (c *call) hashPasswords(passwords *[]string, previous, next catalog.Privacy
 	return c.api.auth.HashAll(c.Context(), *passwords)
 }
 
-// deleteTimeout is the timeout of a deletion, including ending the broadcast.
-const deleteTimeout = 20 * time.Second
+// detachedTimeout is the timeout of detachedContext. It allows for a deletion that must first end
+// the broadcast.
+const detachedTimeout = 20 * time.Second
 
 // detachedContext returns a context that outlives a client's disconnect, for work that must not
 // stop halfway. For example, a video deleted from the catalog must also be deleted from disk.
 func (c *call) detachedContext() (context.Context, context.CancelFunc) {
-	return context.WithTimeout(context.WithoutCancel(c.Context()), deleteTimeout)
+	return context.WithTimeout(context.WithoutCancel(c.Context()), detachedTimeout)
 }
 
 func (a *API) deleteVideo(c *call, _ *None, _ *None) (None, error) {
@@ -312,7 +313,8 @@ func (a *API) deleteVideo(c *call, _ *None, _ *None) (None, error) {
 
 // endAndDelete ends a video's broadcast, if any, and deletes the video and its files.
 func (a *API) endAndDelete(ctx context.Context, v *catalog.Video) error {
-	// The end creates a replay, which must not be published, even if the deletion fails.
+	// Make a running stream private first. Ending it creates a replay, which must not be published,
+	// even if the deletion fails.
 	if v.Live != nil && v.State == catalog.Published {
 		_, err := a.catalog.UpdateVideo(ctx, v.UUID, catalog.VideoChange{Privacy: new(catalog.Private)})
 		if err != nil {
@@ -325,6 +327,7 @@ func (a *API) endAndDelete(ctx context.Context, v *catalog.Video) error {
 		}
 	}
 	recordings, err := a.catalog.DeleteVideo(ctx, v.UUID)
+	// EndOverdue is true if the broadcast has ended on this node, but the cluster has not saved that.
 	if errors.Is(err, catalog.ErrLiveRunning) && a.Broadcasts != nil && a.Broadcasts.EndOverdue(v.LiveID()) {
 		return api.CodeErrorf(http.StatusServiceUnavailable, codeEndNotSaved,
 			"The stream has ended and is now private. It can be deleted once the cluster has saved its end.")
