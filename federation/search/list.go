@@ -158,7 +158,7 @@ func fetchList(ctx context.Context, client crawl.Client, listURL string) (map[st
 	if err != nil {
 		return nil, err
 	}
-	all := map[string]string{}
+	all := map[string]string{} // scheme://host by host
 	for page, start := 0, 0; page < maxListPages; page++ {
 		res, err := client.Do(ctx, fetch.Request{URL: u.String(), Accept: "application/json, text/plain", Limit: maxListBytes})
 		if err != nil {

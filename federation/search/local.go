@@ -86,7 +86,7 @@ func (l *localIndex) crawl(ctx context.Context) {
 		if ctx.Err() != nil {
 			return
 		}
-		l.service.recordFailure(l.noteCorruption(err), "") // "": no remote index is involved
+		l.service.recordFailure(l.noteCorruption(err), noIndexURL)
 		if retry.Sleep(ctx, checkInterval) != nil {
 			return
 		}
@@ -110,7 +110,7 @@ func (l *localIndex) runListUpdater(ctx context.Context) {
 			return
 		}
 		if err := l.updateList(ctx); err != nil && ctx.Err() == nil {
-			l.service.recordFailure(l.noteCorruption(err), "") // "": no remote index is involved
+			l.service.recordFailure(l.noteCorruption(err), noIndexURL)
 		}
 	}
 }
@@ -125,13 +125,13 @@ func (l *localIndex) updateList(ctx context.Context) error {
 	if list.Error != "" {
 		interval = listRetryInterval
 	}
-	// A changed URL always needs an update. With an unchanged URL, there is nothing to do if the
-	// URL is empty, or if the list was checked recently and no reload was requested.
-	reload := l.reloadList.Swap(false)
-	if list.URL == settings.ListURL && (list.URL == "" || !reload && time.Since(list.Checked) < interval) {
+	reloadRequested := l.reloadList.Swap(false)
+	isDue := reloadRequested || time.Since(list.Checked) >= interval
+	urlChanged := list.URL != settings.ListURL
+	if !urlChanged && (list.URL == "" || !isDue) {
 		return nil
 	}
-	if list.URL != settings.ListURL {
+	if urlChanged {
 		list = downloadedList{URL: settings.ListURL}
 	}
 	list.Error = ""
@@ -167,17 +167,17 @@ func (l *localIndex) planAndBlocks(ctx context.Context) (*crawl.Plan, []string, 
 	if err != nil {
 		return nil, nil, err
 	}
-	accounts, hosts, err := l.service.o.Blocks(ctx)
+	blockedAccounts, blockedHosts, err := l.service.o.Blocks(ctx)
 	if err != nil {
 		return nil, nil, err
 	}
 	list := l.list.Load()
 	// Reuse the last plan if its inputs are unchanged. The settings and the list are replaced when
 	// they change, so comparing their pointers is enough.
-	if p := l.lastPlan.Load(); p != nil && p.settings == settings && p.list == list && slices.Equal(p.blockedHosts, hosts) {
-		return &p.Plan, accounts, nil
+	if p := l.lastPlan.Load(); p != nil && p.settings == settings && p.list == list && slices.Equal(p.blockedHosts, blockedHosts) {
+		return &p.Plan, blockedAccounts, nil
 	}
-	p := &cachedPlan{settings: settings, list: list, blockedHosts: hosts, Plan: crawl.Plan{
+	p := &cachedPlan{settings: settings, list: list, blockedHosts: blockedHosts, Plan: crawl.Plan{
 		Origins:  map[string]string{},
 		Interval: time.Duration(settings.IntervalHours) * time.Hour,
 		// The plan is partial until the list has been fetched, so that a mistyped list URL does not
@@ -187,17 +187,19 @@ func (l *localIndex) planAndBlocks(ctx context.Context) (*crawl.Plan, []string, 
 	if list.URL == settings.ListURL {
 		maps.Copy(p.Origins, list.Origins)
 	}
-	entered, _ := parseList(settings.Instances) // both lists were validated when they were saved
+	// Besides the downloaded list, the settings have two lists that an administrator has typed in.
+	// Both were validated when they were saved.
+	entered, _ := parseList(settings.Instances)
 	excluded, _ := parseList(settings.Excluded)
 	maps.Copy(p.Origins, entered)
-	for _, host := range hosts { // the blocked hosts
+	for _, host := range blockedHosts {
 		delete(p.Origins, host)
 	}
 	for host := range excluded {
 		delete(p.Origins, host)
 	}
 	l.lastPlan.Store(p)
-	return &p.Plan, accounts, nil
+	return &p.Plan, blockedAccounts, nil
 }
 
 func (l *localIndex) search(ctx context.Context, kind sepia.Kind, q sepia.Query) (sepia.Page, error) {

@@ -166,7 +166,7 @@ func (s *Service) Run(ctx context.Context) error {
 		}
 		mode, err := s.reconcile(ctx)
 		if err != nil && ctx.Err() == nil {
-			s.recordFailure(err, "") // "": no remote index is involved
+			s.recordFailure(err, noIndexURL)
 		}
 		switch {
 		case err != nil:
@@ -178,6 +178,9 @@ func (s *Service) Run(ctx context.Context) error {
 		}
 	}
 }
+
+// noIndexURL is the indexURL of a failure that concerns the local index instead of a remote one.
+const noIndexURL = ""
 
 // recordFailure records a failure for the Admin page. Only the first of several consecutive
 // failures is logged.
@@ -207,7 +210,7 @@ func (s *Service) reconcile(ctx context.Context) (mode string, err error) {
 	if err != nil {
 		return "", err
 	}
-	owner := ""
+	owner := "" // stays empty unless the mode needs a local index
 	if settings.Mode == ModeIndex {
 		if owner, err = s.owner(ctx, settings); err != nil {
 			return "", err
@@ -267,6 +270,7 @@ func (s *Service) Search(ctx context.Context, kind sepia.Kind, q *sepia.Query) (
 		return page, err
 	}
 	if settings.Mode != ModeRemote {
+		// call runs the request on the node that stores the index, which may be this one.
 		reply, err := s.call(ctx, request{Kind: kind, Query: q})
 		return reply.Page, err
 	}

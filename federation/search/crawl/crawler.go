@@ -59,21 +59,24 @@ type Crawler struct {
 	tasks map[string]*task // by host
 }
 
-// task is the schedule of one instance. A worker changes a copy of the task, and the copy's site
-// field is written back afterwards.
+// task is one instance's crawl state (site), plus the scheduler's flags. A worker changes a copy of
+// the task, and only the copy's site is written back afterwards.
 type task struct {
 	site
-	busy      bool
-	deleting  bool
+	busy      bool // a worker is running a step
+	deleting  bool // the instance is being removed from the index
 	requested bool // a pass should start regardless of the interval
 }
 
 // site is the crawl state of one instance, which each step updates.
 type site struct {
-	index.Instance
-	origin        string
-	robots        *robotstxt.Group // nil until fetched
-	hasAllDetails bool             // no stored video is waiting for its tags and full description
+	index.Instance // the saved progress: Running (a pass is under way), NotBefore, Failures and so on
+
+	origin string           // scheme://host
+	robots *robotstxt.Group // nil until fetched
+	// noDetailsToFetch is true if no stored video still needs its details (its tags and full
+	// description), or if robots.txt forbids fetching them.
+	noDetailsToFetch bool
 }
 
 // New returns a Crawler that resumes from the progress saved in the index.
@@ -104,7 +107,7 @@ func (c *Crawler) Refresh() {
 	for _, t := range c.tasks {
 		t.requested = true
 		earliest := time.Now().Add(requestInterval)
-		mayRetryEarly := t.Failures > 0 && !t.Throttled
+		mayRetryEarly := t.Failures > 0 && !t.Throttled // Throttled: the instance replied with 429
 		if mayRetryEarly && t.NotBefore.After(earliest) {
 			t.NotBefore = earliest
 		}
@@ -192,7 +195,7 @@ func (c *Crawler) addInstances(ctx context.Context, plan *Plan) error {
 		}
 		c.mu.Lock()
 		// A new instance has no stored videos, so none of them is waiting for its details.
-		c.tasks[host] = &task{site: site{Instance: in, hasAllDetails: true}}
+		c.tasks[host] = &task{site: site{Instance: in, noDetailsToFetch: true}}
 		c.mu.Unlock()
 	}
 	return nil
@@ -249,7 +252,7 @@ func (t *task) startPass() {
 // requested, and no video is waiting for its details. It is then due at the start of its next pass.
 // No step is ever due before NotBefore, which enforces the pause between requests.
 func (t *task) dueAt(interval time.Duration) time.Time {
-	isIdle := !t.Running && !t.requested && t.hasAllDetails
+	isIdle := !t.Running && !t.requested && t.noDetailsToFetch
 	if next := t.Finished.Add(interval); isIdle && next.After(t.NotBefore) {
 		return next
 	}
@@ -268,7 +271,7 @@ func (c *Crawler) work(ctx context.Context, t task) error {
 	defer c.mu.Unlock()
 	c.tasks[t.Host].busy = false
 	switch {
-	case err != nil:
+	case err != nil: // discard the copy, so that the step is repeated
 	case t.deleting:
 		delete(c.tasks, t.Host)
 	default:

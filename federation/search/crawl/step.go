@@ -67,7 +67,7 @@ func (c *Crawler) step(ctx context.Context, s *site) (err error) {
 		}
 		if video == nil {
 			s.clearFailures() // nothing is left to retry
-			s.hasAllDetails = true
+			s.noDetailsToFetch = true
 			return nil
 		}
 	}
@@ -112,10 +112,10 @@ func (c *Crawler) backOff(ctx context.Context, s *site, cause error) error {
 	if s.Failures == 0 {
 		s.FailingSince = now
 		c.o.Log.Info("search index cannot crawl an instance", "host", s.Host, "error", cause)
-	} else if delay := now.Sub(s.NotBefore); delay > maxBackoff && !s.NotBefore.IsZero() {
+	} else if overdue := now.Sub(s.NotBefore); overdue > maxBackoff && !s.NotBefore.IsZero() {
 		// The retry is long overdue, because the node was off or the clock jumped. Nothing was
 		// tried in that time, so it must not count towards maxFailureAge.
-		s.FailingSince = s.FailingSince.Add(delay)
+		s.FailingSince = s.FailingSince.Add(overdue)
 	}
 	// The wait doubles with each failure. Ten doublings exceed maxBackoff, and more could overflow.
 	wait := max(min(minBackoff<<min(s.Failures, 10), maxBackoff), s.delay())
@@ -225,10 +225,10 @@ func (s *site) advancePage(page sepia.Page) (hasMore bool) {
 	switch {
 	case s.Pages >= maxPages:
 		return false // treat the list as finished
-	case s.Start > 0 && removed > 0:
+	case s.Start > 0 && removed > 0: // step back instead of advancing
 		s.Start = max(s.Start-removed, 0)
 		return true
-	case len(page.Data) > 0 && s.Start+len(page.Data) != page.Total:
+	case len(page.Data) > 0 && s.Start+len(page.Data) != page.Total: // the page does not end the list
 		s.Start += len(page.Data)
 		return true
 	}
@@ -244,7 +244,7 @@ func (c *Crawler) finishList(ctx context.Context, s *site) error {
 	s.Start, s.Pages = 0, 0
 	if s.Kind == sepia.Playlists { // the last list of a pass
 		s.Running, s.Finished = false, time.Now()
-		s.hasAllDetails = false // the pass may have added videos whose details must be fetched
+		s.noDetailsToFetch = false // the pass may have added videos whose details must be fetched
 	} else {
 		s.Kind++
 	}
@@ -288,6 +288,8 @@ func (c *Crawler) keepDetails(ctx context.Context, s *site, v *sepia.Video) (inc
 	}
 	v.Tags = stored.Tags
 	if !stored.UpdatedAt.Equal(v.UpdatedAt) {
+		// The video has changed. Until its details are fetched again, it has its old tags and the
+		// list's short description.
 		return true, nil
 	}
 	v.Description = stored.Description
@@ -309,7 +311,7 @@ func (c *Crawler) readDetails(ctx context.Context, s *site, v *sepia.Video) erro
 		}
 	case errors.Is(fetchErr, errDisallowed):
 		// robots.txt forbids fetching details, so stop trying until the next pass has finished.
-		s.hasAllDetails = true
+		s.noDetailsToFetch = true
 		return nil
 	case fetch.IsGone(fetchErr), status == http.StatusUnauthorized, status == http.StatusForbidden:
 		return c.o.Index.Delete(ctx, s.ID, sepia.Videos, v.UUID)

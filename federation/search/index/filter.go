@@ -45,12 +45,13 @@ func newFilter(kind sepia.Kind, q *sepia.Query, scope Scope) (f filter, ok bool)
 			f.excluded = append(f.excluded, facet("account", handle))
 		}
 	}
+	// An item's key is its handle if it is a channel, and otherwise its UUID.
 	if kind == sepia.Channels {
 		f.require(facets("key", q.Handles)...)
 	} else {
 		f.require(facets("key", longUUIDs(q.UUIDs))...)
 	}
-	// By default, cover all dates that an ID can encode. maxAge is also the latest such Unix time.
+	// By default, cover all dates that an ID can encode: from Unix time 0 to Unix time maxAge.
 	oldest, newest := time.Unix(0, 0), time.Unix(maxAge, 0)
 	if kind == sepia.Videos {
 		f.addVideoFilters(q)
@@ -102,8 +103,8 @@ func (f *filter) addVideoFilters(q *sepia.Query) {
 		f.require(tag)
 	}
 	if q.DurationMin > 0 || q.DurationMax > 0 {
-		minimum, limit := q.DurationMin, cmp.Or(q.DurationMax, math.MaxInt64)
-		f.requireRange("duration", minimum, limit, durationBucket(minimum), durationBucket(limit))
+		minimum, maximum := q.DurationMin, cmp.Or(q.DurationMax, math.MaxInt64)
+		f.requireRange("duration", minimum, maximum, durationBucket(minimum), durationBucket(maximum))
 	}
 	if q.OriginalStart != nil || q.OriginalEnd != nil {
 		// A missing end of the range defaults to the earliest or the latest possible time.
@@ -128,17 +129,17 @@ func (f *filter) requireFlag(term string, set bool) {
 	}
 }
 
-// requireRange limits a column to the range [minimum, limit], inclusive. A facet can match only one
+// requireRange limits a column to the range [minimum, maximum], inclusive. A facet can match only one
 // exact value, so the values are grouped into coarse buckets, such as one per year, and each bucket
 // has a facet. Requiring one of the buckets from firstBucket to lastBucket narrows the search, and
 // SQL then checks the exact value.
-func (f *filter) requireRange(column string, minimum, limit, firstBucket, lastBucket int64) {
+func (f *filter) requireRange(column string, minimum, maximum, firstBucket, lastBucket int64) {
 	buckets := []int64{firstBucket}
 	for b := firstBucket + 1; b <= lastBucket; b++ {
 		buckets = append(buckets, b)
 	}
 	f.require(numberFacets(column, buckets)...)
-	f.where += fmt.Sprintf(` AND item.%s BETWEEN %d AND %d`, column, minimum, limit)
+	f.where += fmt.Sprintf(` AND item.%s BETWEEN %d AND %d`, column, minimum, maximum)
 }
 
 // match returns an FTS5 expression for the items that pass the filter and have all terms. Terms

@@ -39,7 +39,7 @@ var ErrSort = errors.New("sort must be match, name, displayName, duration, creat
 
 // candidate is a matching item that takes part in the ranking.
 type candidate struct {
-	id, document int64
+	id, document int64 // its rows in the item table and in the document table, which has its JSON
 	record
 	score float64
 }
@@ -150,9 +150,10 @@ func (s *search) collect(terms []string, field string, descending bool) error {
 	if n < MaxResults || byDate {
 		return nil
 	}
-	// For other sort fields, add the most viewed matches, down to the lowest views bucket (0).
+	// For any field but relevance ("match"), add the most viewed matches.
 	if field != "match" {
-		return s.addMostViewed(terms, 0, MaxResults)
+		const lowestBucket = 0
+		return s.addMostViewed(terms, lowestBucket, MaxResults)
 	}
 	// For relevance, add the newest items that have all the words in their title. If there are too
 	// many to take them all, also add the most viewed of them.
@@ -160,7 +161,7 @@ func (s *search) collect(terms []string, field string, descending bool) error {
 	for i, term := range terms {
 		titleTerms[i] = titlePrefix + term
 	}
-	n, err = s.addCandidates("text", titleTerms, extraCandidates, false)
+	n, err = s.addCandidates("text", titleTerms, extraCandidates, newestFirst)
 	if err != nil {
 		return err
 	}
@@ -171,15 +172,15 @@ func (s *search) collect(terms []string, field string, descending bool) error {
 }
 
 // addMostViewed adds matches one viewsBucket at a time, from the highest bucket down to the given
-// lowest bucket. It stops once it has found extraCandidates matches, and never adds more than limit
-// matches.
+// lowest bucket. It starts no further bucket once it has found extraCandidates matches. limit caps
+// the total, and so decides how much of the last bucket is taken.
 func (s *search) addMostViewed(terms []string, lowestBucket int64, limit int) error {
 	for bucket, found := int64(maxViewsBucket), 0; bucket >= lowestBucket && found < extraCandidates; bucket-- {
 		table := "text"
 		if bucket >= popularBucket {
 			table = "popular"
 		}
-		n, err := s.addCandidates(table, append(slices.Clip(terms), numberFacet("views", bucket)), limit-found, false)
+		n, err := s.addCandidates(table, append(slices.Clip(terms), numberFacet("views", bucket)), limit-found, newestFirst)
 		if err != nil {
 			return err
 		}
@@ -187,6 +188,9 @@ func (s *search) addMostViewed(terms []string, lowestBucket int64, limit int) er
 	}
 	return nil
 }
+
+// newestFirst is the usual value of addCandidates' oldestFirst argument.
+const newestFirst = false
 
 // addCandidates adds the newest or oldest matches in a full-text table, and returns how many it
 // found.

@@ -106,7 +106,8 @@ const (
 
 // viewsBucket is 0 below 4 views and grows by one with each factor of 4.
 func viewsBucket(views int64) int64 {
-	return int64(min(bits.Len64(uint64(views)>>1)/2, maxViewsBucket))
+	log2 := bits.Len64(uint64(views) >> 1) // rounded down; 0 for no views
+	return int64(min(log2/2, maxViewsBucket))
 }
 
 // durationBucket groups durations by powers of two.

@@ -41,7 +41,7 @@ type batch struct {
 	instance   int64
 	kind       sepia.Kind
 	statements map[string]*sql.Stmt
-	records    map[int64]record // records whose terms still need to be inserted, by item ID
+	unindexed  map[int64]record // records whose terms still need to be inserted, by item ID
 	added      int              // net change in the number of items
 	err        error
 }
@@ -54,13 +54,13 @@ func (x *Index) update(ctx context.Context, instance int64, kind sepia.Kind, f f
 	return x.write(ctx, func(tx *sql.Tx) error {
 		b := &batch{
 			ctx: context.WithoutCancel(ctx), tx: tx, instance: instance, kind: kind,
-			statements: map[string]*sql.Stmt{}, records: map[int64]record{},
+			statements: map[string]*sql.Stmt{}, unindexed: map[int64]record{},
 		}
 		f(b)
 		// Insert in ID order, because FTS5 starts a new segment whenever an ID is lower than the
 		// previous ID.
-		for _, id := range slices.Sorted(maps.Keys(b.records)) {
-			r := b.records[id]
+		for _, id := range slices.Sorted(maps.Keys(b.unindexed)) {
+			r := b.unindexed[id]
 			b.exec(`INSERT INTO text (rowid, terms) VALUES (?, ?)`, id, r.terms)
 			if viewsBucket(r.views) >= popularBucket {
 				b.exec(`INSERT INTO popular (rowid, terms) VALUES (?, ?)`, id, r.terms)
@@ -104,7 +104,7 @@ func (b *batch) scanRow(query string, args []any, dst ...any) bool {
 	return err == nil
 }
 
-// sourceRow is a row of the source table.
+// sourceRow is a row of the source table. item and document are row IDs in the tables of those names.
 type sourceRow struct{ item, document, jsonHash, termsHash int64 }
 
 func (b *batch) find(key string) (row sourceRow, ok bool) {
@@ -128,7 +128,7 @@ func (b *batch) delete(key string) {
 func (b *batch) deleteTerms(item int64) {
 	b.exec(`DELETE FROM text WHERE rowid = ?`, item)
 	b.exec(`DELETE FROM popular WHERE rowid = ?`, item)
-	delete(b.records, item)
+	delete(b.unindexed, item)
 }
 
 // put adds or updates an item, and rewrites only the rows whose content has changed. It skips an
@@ -139,8 +139,8 @@ func (b *batch) put(e Entry, pass int64) {
 		return
 	}
 	key, rec := e.Item.Key(), newRecord(b.instance, b.kind, e.Item)
-	// An item's ID encodes its kind, its publication time and its instance. Only the lowest bits
-	// are free, so the ID must lie between minID and maxID.
+	// An item's ID encodes its kind, its publication time and its instance. Only the lowest 14
+	// bits (instanceShift) are free, so the ID must lie between minID and maxID.
 	minID := firstID(b.kind, rec.published) | b.instance<<instanceShift
 	maxID := minID | (1<<instanceShift - 1)
 	oldRow, exists := b.find(key)
@@ -149,7 +149,12 @@ func (b *batch) put(e Entry, pass int64) {
 		oldRow, exists = sourceRow{}, false
 	}
 	// For a new item the old hashes are zero, so the comparisons below write all of its rows.
-	row := sourceRow{oldRow.item, oldRow.document, int64(hash(string(data))), int64(hash(rec.terms))}
+	row := sourceRow{
+		item:      oldRow.item,
+		document:  oldRow.document,
+		jsonHash:  int64(hash(string(data))),
+		termsHash: int64(hash(rec.terms)),
+	}
 	switch {
 	case !exists:
 		// Take the ID after the highest one in the range, or minID if the range is empty.
@@ -171,7 +176,7 @@ func (b *batch) put(e Entry, pass int64) {
 		if exists {
 			b.deleteTerms(row.item)
 		}
-		b.records[row.item] = rec
+		b.unindexed[row.item] = rec
 	}
 	b.exec(`REPLACE INTO source VALUES (?, ?, ?, ?, ?, ?, ?, ?, ?)`,
 		b.instance, b.kind, key, row.item, row.document, pass, e.Incomplete, row.jsonHash, row.termsHash)

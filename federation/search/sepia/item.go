@@ -246,7 +246,7 @@ func (l *Links) normalize(origin string, thumbnailPath *string, embedPath string
 	}
 	l.Thumbnails = []Thumbnail{}
 	if l.ThumbnailURL != "" {
-		l.Thumbnails = append(l.Thumbnails, Thumbnail{l.ThumbnailURL, 280, 157, "16:9"})
+		l.Thumbnails = append(l.Thumbnails, Thumbnail{FileURL: l.ThumbnailURL, Width: 280, Height: 157, AspectRatio: "16:9"})
 	}
 }
 
@@ -263,7 +263,7 @@ func checkOrigin(address string, actors ...*Actor) (string, error) {
 		if actorURL == nil || actorURL.Host != itemURL.Host || !strings.EqualFold(a.Host, itemURL.Host) {
 			return "", fmt.Errorf("account or channel is not on %s", itemURL.Host)
 		}
-		if a.Name == "" || a.Name != truncate(a.Name, maxName) {
+		if a.Name == "" || a.Name != truncate(a.Name, maxName) { // empty or too long
 			return "", errors.New("invalid account or channel name")
 		}
 		a.Host = itemURL.Host
@@ -326,7 +326,7 @@ func parseUUID(text string) (long, short string, err error) {
 
 // truncate returns the first n characters of text.
 func truncate(text string, n int) string {
-	for i := range text {
+	for i := range text { // i is the byte offset of each character
 		n--
 		if n < 0 {
 			return text[:i]
