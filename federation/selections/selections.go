@@ -84,7 +84,7 @@ type Syncer struct {
 
 	mu        sync.Mutex
 	waiting   map[string]*fetchTask // by playlist ID
-	nextFetch map[string]time.Time  // earliest time of the next fetch
+	nextFetch map[string]time.Time  // by playlist ID: the earliest time to fetch it again
 	importing map[*fetchTask]bool   // imports in progress; true if the playlist was since deleted
 	queued    chan struct{}         // signaled when a playlist is queued
 }
@@ -253,7 +253,8 @@ func (s *Syncer) importPlaylist(ctx context.Context, t *fetchTask) error {
 	}
 	// Find the playlist's channel, which must belong to the same account. The sender chooses the
 	// list of attributions, so only the first few are looked up.
-	for _, a := range remote.AttributedTo[:min(len(remote.AttributedTo), 3)] {
+	const maxAttributions = 3
+	for _, a := range remote.AttributedTo[:min(len(remote.AttributedTo), maxAttributions)] {
 		channelVideo, err := s.o.Videos.VideoOfElsewhere(ctx, a.ID)
 		if err == nil && channelVideo.Channel.URL == a.ID && channelVideo.Channel.Account.URL == t.account {
 			list.Channel = channelVideo.Channel.ID
@@ -319,7 +320,7 @@ func (s *Syncer) fetchElement(ctx context.Context, id string, t *fetchTask) (*pl
 		return nil, fmt.Errorf("fetch playlist element: %w", err)
 	}
 	e, ok := o.(*activitypub.Element)
-	if !ok || s.o.Rules.Element(e) != nil {
+	if !ok || s.o.Rules.Element(e) != nil { // not an element, or an invalid one
 		return nil, nil
 	}
 	v, err := s.findVideo(ctx, e.URL)
@@ -335,8 +336,9 @@ func (s *Syncer) fetchElement(ctx context.Context, id string, t *fetchTask) (*pl
 
 // findVideo returns the public local video or stored remote video with the given ActivityPub ID.
 func (s *Syncer) findVideo(ctx context.Context, id string) (catalog.Video, error) {
-	p, local := s.o.At.Place(id)
-	if !local {
+	// Place parses a URL of this instance into a resource's kind, its name and the path below it.
+	p, isLocal := s.o.At.Place(id)
+	if !isLocal {
 		return s.o.Videos.VideoElsewhere(ctx, id)
 	}
 	if p.Kind != activitypub.VideoPlace || len(p.Below) > 0 {

@@ -21,8 +21,11 @@ const (
 	maxPage = 1 << 20
 )
 
-// serveObject serves the object that a parsed local URL identifies.
+// serveObject serves the object that a parsed local URL identifies. p.Kind and p.Name identify an
+// actor, video or playlist. p.Below holds the path segments after the name, such as {"posts", "ID",
+// "activity"}, and p.At(i) returns one of them.
 func (h *Handler) serveObject(w http.ResponseWriter, r *http.Request, p activitypub.Place) error {
+	// A path that ends in /authorizations/ID is looked up by its whole URL, whatever its kind.
 	if n := len(p.Below); n >= 2 && p.Below[n-2] == publish.AuthorizationSegment {
 		authorization, err := h.Publisher.Authorization(r.Context(), h.addrs.Base()+r.URL.EscapedPath())
 		if err != nil {
@@ -64,12 +67,13 @@ func (h *Handler) servePlaylist(w http.ResponseWriter, r *http.Request, p activi
 	}
 	o, err := h.Publisher.Playlist(ctx, uuid)
 	if errors.Is(err, catalog.ErrNotFound) {
-		// A playlist that was once public gets a Tombstone instead of a 404.
-		deleted, err := h.Facts.Withdrawn(ctx, playlists.ChangeKeyPrefix+uuid)
+		// A playlist that was once public gets a Tombstone instead of a 404. The prefix tells
+		// Withdrawn that the UUID is a playlist's, not a video's.
+		isWithdrawn, err := h.Facts.Withdrawn(ctx, playlists.ChangeKeyPrefix+uuid)
 		if err != nil {
 			return err
 		}
-		if !deleted {
+		if !isWithdrawn {
 			return errNotFound
 		}
 		return h.serveTombstone(w, h.build.Tombstone(h.addrs.Playlist(uuid)))
@@ -189,8 +193,8 @@ func (h *Handler) serveOutbox(w http.ResponseWriter, r *http.Request, actor *act
 	})
 }
 
-// serveVideo serves a video or a resource below it. p.Below holds the path segments after the
-// video's ID, such as {"posts", "ID", "activity"}, and p.At(i) returns one of them.
+// serveVideo serves a video or a resource below it. A "post" is the Note that tells followers on
+// servers such as Mastodon about a broadcast.
 func (h *Handler) serveVideo(w http.ResponseWriter, r *http.Request, p activitypub.Place) error {
 	if p.At(0) == "comments" && len(p.Below) > 1 {
 		return h.serveComment(w, r, p)
@@ -263,18 +267,18 @@ func (h *Handler) serveVideoResource(
 // serveMissingVideo responds for a missing video, with a Tombstone if it was once federated.
 func (h *Handler) serveMissingVideo(w http.ResponseWriter, r *http.Request, p activitypub.Place) error {
 	uuid := strings.ToLower(p.Name)
-	deleted, err := h.Facts.Withdrawn(r.Context(), uuid)
+	isWithdrawn, err := h.Facts.Withdrawn(r.Context(), uuid)
 	if err != nil {
 		return err
 	}
-	if !deleted {
+	if !isWithdrawn {
 		return errNotFound
 	}
 	id := strings.Join(append([]string{h.addrs.Video(uuid)}, p.Below...), "/")
 	return h.serveTombstone(w, h.build.Tombstone(id))
 }
 
-// serveTombstone responds with 410 and a Tombstone.
+// serveTombstone responds with 410 and a Tombstone, ActivityPub's stand-in for a deleted object.
 func (h *Handler) serveTombstone(w http.ResponseWriter, o *activitypub.Tombstone) error {
 	text, err := activitypub.Encode(o)
 	if err != nil {

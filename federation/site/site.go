@@ -90,6 +90,7 @@ func (h *Handler) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 			return httpError(h.serveDiscovery(w, r))
 		}
 		w.Header().Set("Vary", "Accept")
+		// Place parses the URL into the kind and name of an actor, video or playlist.
 		place, ok := h.addrs.Place(h.addrs.Base() + r.URL.EscapedPath())
 		if !ok {
 			return errNotFound
@@ -111,7 +112,8 @@ func (h *Handler) Pages(pages http.Handler) http.Handler {
 			return
 		}
 		w.Header().Add("Vary", "Accept")
-		if r.Method != http.MethodGet && r.Method != http.MethodHead || !wantsObject(r.Header) {
+		isRead := r.Method == http.MethodGet || r.Method == http.MethodHead
+		if !isRead || !wantsObject(r.Header) {
 			pages.ServeHTTP(w, r)
 			return
 		}

@@ -33,7 +33,7 @@ type remoteCounts struct {
 	seed maphash.Seed
 
 	mu         sync.Mutex
-	entryCount int
+	entryCount int                            // entries in hosts, over all hosts
 	hosts      map[string]map[viewerKey]entry // by reporting host
 	totals     map[string]entry               // origins' totals for remote videos, by UUID
 	views      map[string]int64               // views counted this hour, by reporting host
@@ -138,29 +138,30 @@ func (c *remoteCounts) sweep(now time.Time) {
 // known viewers, including local ones.
 func (v *Views) SharedViewerCounts() []nodes.RemoteViewerCount {
 	now := v.o.Now()
-	local := v.local.Counts(now)
+	local := v.local.Counts(now) // viewers on this node who watch remote videos
 	remote := &v.remote
 	remote.mu.Lock()
 	defer remote.mu.Unlock()
 	remote.sweep(now)
-	totals := maps.Clone(local)
+	// Add the viewers that each host has reported, capped per host and video.
+	sums := maps.Clone(local)
 	for _, hostEntries := range remote.hosts {
 		viewersByVideo := map[string]int{}
 		for key, e := range hostEntries {
 			viewersByVideo[key.video] = min(viewersByVideo[key.video]+e.viewers, maxPerInstance)
 		}
 		for video, n := range viewersByVideo {
-			totals[video] += n
+			sums[video] += n
 		}
 	}
-	all := make([]nodes.RemoteViewerCount, 0, len(totals)+len(remote.totals))
+	all := make([]nodes.RemoteViewerCount, 0, len(sums)+len(remote.totals))
 	// An origin's total replaces the sum above, because it already includes the viewers of all
 	// instances. It may lag, so it is raised to at least the number of local viewers.
 	for video, e := range remote.totals {
 		all = append(all, nodes.RemoteViewerCount{Video: video, Viewers: max(e.viewers, local[video]), Until: e.expires})
-		delete(totals, video)
+		delete(sums, video)
 	}
-	for video, n := range totals {
+	for video, n := range sums {
 		all = append(all, nodes.RemoteViewerCount{Video: video, Viewers: n})
 	}
 	return all

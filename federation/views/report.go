@@ -28,8 +28,8 @@ import (
 // 20 viewers are reported as one slot with weight 9 and eleven slots with weight 1.
 
 const (
-	// numSlots is the number of a video's viewers that are reported individually. The first slot
-	// also carries the number of remaining viewers, which is called its weight.
+	// numSlots is the most activities that report a video's viewers. Each stands for one viewer,
+	// except the first, which stands for all the rest.
 	numSlots = 12
 	// viewerTTL is the lifetime of a reported viewer and renewInterval is the interval for
 	// resending its View, as in PeerTube.
@@ -106,7 +106,7 @@ func (v *Views) sendReports(ctx context.Context) {
 		v.reportFor(video) // creates the report if it is missing
 	}
 	hosts := map[string]*hostBatch{}
-	remaining := maxVideos
+	videosLeft := maxVideos
 	mostViewersFirst := func(a, b string) int { return cmp.Or(-cmp.Compare(viewers[a], viewers[b]), cmp.Compare(a, b)) }
 	for _, video := range slices.SortedFunc(maps.Keys(v.reports), mostViewersFirst) {
 		r, n := v.reports[video], viewers[video]
@@ -118,8 +118,8 @@ func (v *Views) sendReports(ctx context.Context) {
 			}
 			continue
 		}
-		remaining--
-		if remaining < 0 {
+		videosLeft--
+		if videosLeft < 0 {
 			break
 		}
 		remoteVideo, inbox, ok := v.originInbox(ctx, video, now)
@@ -170,7 +170,8 @@ func (v *Views) originInbox(ctx context.Context, video string, now time.Time) (r
 	}
 	ctx, cancel := context.WithTimeout(ctx, sendTimeout)
 	defer cancel()
-	owner, err := v.o.Actors.Get(ctx, remoteVideo.Channel.Account.URL, false)
+	const refresh = false // a cached actor will do
+	owner, err := v.o.Actors.Get(ctx, remoteVideo.Channel.Account.URL, refresh)
 	if err != nil {
 		v.backOff(remoteVideo.Remote.Host, err, now)
 		return remoteVideo, "", false
@@ -180,7 +181,8 @@ func (v *Views) originInbox(ctx context.Context, video string, now time.Time) (r
 
 // backOff skips a host for failureBackoff after an error.
 func (v *Views) backOff(host string, err error, now time.Time) {
-	// Bound the map. Forgetting the backoffs only causes some early retries.
+	// maxTotals also bounds the maps that are keyed by host. Forgetting the backoffs only causes some
+	// early retries.
 	if len(v.backoffUntil) >= maxTotals {
 		clear(v.backoffUntil)
 	}

@@ -55,17 +55,17 @@ func (s *Sender) Run(ctx context.Context) error {
 	defer workers.Wait()
 	var (
 		watcher        = nodeWatcher{store: s.Store, nodes: s.Nodes}
-		busy           sync.Map  // IDs of the webhooks that have a worker
+		hasWorker      sync.Map  // IDs of the webhooks that have a worker
 		nextDeliveries []message // the next delivery of each webhook
-		index          uint64    // the state's log index when the next deliveries were read
+		loadedIndex    uint64    // the state's log index when the next deliveries were read
 	)
-	// isBusy reports whether the loop must keep polling. Otherwise it sleeps until the state
+	// mustPoll reports whether the loop must keep polling. Otherwise it sleeps until the state
 	// changes.
-	isBusy := func() bool {
+	mustPoll := func() bool {
 		// Becoming the leader does not change the index, so a node that is not the leader polls.
-		return !s.Cluster.Leads() || s.Store.reader.Index() != index || len(nextDeliveries) > 0 || watcher.isActive()
+		return !s.Cluster.Leads() || s.Store.reader.Index() != loadedIndex || len(nextDeliveries) > 0 || watcher.isActive()
 	}
-	for range retry.WhileBusy(ctx, pollInterval, isBusy, state.Changes(ctx, s.Store.reader)) {
+	for range retry.WhileBusy(ctx, pollInterval, mustPoll, state.Changes(ctx, s.Store.reader)) {
 		if !s.Cluster.Leads() {
 			// Only the leader watches for lost nodes. Forget since when nodes have been offline,
 			// because those times would be outdated if this node led again.
@@ -73,37 +73,38 @@ func (s *Sender) Run(ctx context.Context) error {
 			continue
 		}
 		var err error
-		if current := s.Store.reader.Index(); current != index {
+		if current := s.Store.reader.Index(); current != loadedIndex {
 			nextDeliveries, err = query(ctx, s.Store, scanMessage, messageQuery)
 			if err == nil {
 				err = watcher.load(ctx)
 			}
 			if err == nil {
-				index = current
+				loadedIndex = current
 			}
 		}
 		// Check for lost nodes even if the read above failed, and log the first of the two errors.
 		if err := cmp.Or(err, watcher.check(ctx, s.now())); err != nil {
 			s.Log.Debug("failed to check for webhook events", "error", err)
 		}
-		s.startWorkers(ctx, nextDeliveries, &workers, &busy)
+		s.startWorkers(ctx, nextDeliveries, &workers, &hasWorker)
 	}
 	return nil
 }
 
 // startWorkers starts a worker for each webhook whose next delivery is due, unless it has one
-// already. busy holds the IDs of the webhooks that have a worker.
-func (s *Sender) startWorkers(ctx context.Context, nextDeliveries []message, workers *sync.WaitGroup, busy *sync.Map) {
+// already. hasWorker holds the IDs of the webhooks that have a worker.
+func (s *Sender) startWorkers(ctx context.Context, nextDeliveries []message, workers *sync.WaitGroup, hasWorker *sync.Map) {
 	for _, m := range nextDeliveries {
-		// After a restore, a webhook gets no deliveries while it is waiting for review.
-		if !s.due(m) || s.Review.Waiting(ctx).Has(Grants.Name, m.webhook, "") {
+		// After a backup is restored, a webhook gets no deliveries while it is waiting for review.
+		const anyItem = ""
+		if !s.due(m) || s.Review.Waiting(ctx).Has(Grants.Name, m.webhook, anyItem) {
 			continue
 		}
-		if _, running := busy.LoadOrStore(m.webhook, true); running {
+		if _, running := hasWorker.LoadOrStore(m.webhook, true); running {
 			continue
 		}
 		workers.Go(func() {
-			defer busy.Delete(m.webhook)
+			defer hasWorker.Delete(m.webhook)
 			s.drain(ctx, m.webhook)
 		})
 	}

@@ -221,7 +221,8 @@ func cleanURL(text string) (string, error) {
 	if err != nil {
 		return "", ErrURL
 	}
-	if u.Scheme != "http" && u.Scheme != "https" || u.Hostname() == "" || strings.Contains(u.RawQuery, " ") {
+	isHTTP := u.Scheme == "http" || u.Scheme == "https"
+	if !isHTTP || u.Hostname() == "" || strings.Contains(u.RawQuery, " ") {
 		return "", ErrURL
 	}
 	if u.Port() == "" {
