@@ -22,14 +22,14 @@ const (
 	journalTimeout      = 20 * time.Second
 
 	maxSavedLines   = 300
-	maxSavedRepeats = 5    // lines of one kind from one boot
+	maxSavedRepeats = 5    // lines of one kind, not counting those read from the file
 	maxMessageBytes = 1000 // of one line
-	warningPriority = 4    // syslog's LOG_WARNING
+	warningPriority = 4    // syslog's LOG_WARNING; lower numbers are more severe
 )
 
 var (
 	// The journal gives all of a service's output the same priority, so the level is read from the
-	// text, in either of slog's formats. The group is the constant message.
+	// text, in either of slog's formats. The group captures msg, which has no variable parts.
 	slogWarning = regexp.MustCompile(`level(?:=|":")(?:WARN|ERROR)(?: msg=|","msg":)("[^"]*"|\S+)`)
 	// goCrash matches the first line of a Go crash, or the error with which a Shoal program exits.
 	goCrash = regexp.MustCompile(`^(?:panic|fatal error|shoal[\w -]*): `)
@@ -51,7 +51,7 @@ type SavedLog struct {
 
 	cursor  string // of the last journal entry that was read
 	lines   []savedLine
-	unsaved bool
+	unsaved bool // lines has changed since the file was written
 }
 
 type savedLine struct {

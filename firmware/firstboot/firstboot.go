@@ -91,7 +91,9 @@ func (s *Service) Run(ctx context.Context) {
 	s.pending.Store(tasks.AdminPassword != "" || tasks.JoinToken != "" || tasks.Relay != nil)
 	s.passwordPending.Store(tasks.AdminPassword != "")
 	close(s.fetched)
-	// Restart to complete a new join, or to start running as a relay.
+	// runner.Run applies the password and the token, and reports whether the join has succeeded.
+	// If Joined is already true, the join was completed earlier and needs no restart.
+	// RunRelayTask reports whether the relay settings need a restart.
 	isNewJoin := runner.Run(ctx, tasks) && !s.opts.Cluster.Joined()
 	if isNewJoin || runner.RunRelayTask(ctx, tasks) {
 		s.opts.Restart()
@@ -119,8 +121,8 @@ func (s *Service) Ready(context.Context) error {
 // SetAdminPassword sets root's password to the one from the card. It implements provision.Node.
 func (s *Service) SetAdminPassword(ctx context.Context, password string) error {
 	_, err := s.opts.Auth.ResetPassword(ctx, rootUser, password)
-	// A retry cannot help if the name root is taken, so that error ends the task as a success does.
-	// Any other error is marked as temporary.
+	// The task ends after a success, and also if the name root is taken, because a retry cannot help
+	// then. Any other error is marked as temporary.
 	if err == nil || errors.Is(err, catalog.ErrNameTaken) {
 		s.passwordPending.Store(false)
 		return err
@@ -143,14 +145,14 @@ func (s *Service) Join(ctx context.Context, token string, addresses []string) er
 		}
 		return errors.New(`this board belongs to another cluster; enter the token again with "factory_reset: yes"`)
 	}
-	// A board that has its own videos or users must not join. Only the catalog is checked for such
-	// data, and hasData is false from then on. Recording files that belong to no video, such as
-	// those on a USB disk after a factory reset, are no obstacle, because a join keeps them.
+	// A board that has its own videos or users must not join. A pristine catalog has neither.
 	pristine, err := s.opts.Catalog.IsPristine(ctx)
 	if err == nil && !pristine {
 		return errors.New(`this board has its own videos or users; to erase them, enter the token again with "factory_reset: yes"`)
 	}
 	if err == nil {
+		// Recording files that belong to no video, such as those on a USB disk after a factory
+		// reset, do not count as data, because a join keeps them.
 		const hasData = false
 		err = s.opts.Cluster.Join(ctx, control.JoinRequest{Token: token, Addresses: addresses}, hasData)
 	}

@@ -19,7 +19,7 @@ const (
 	diskMount     = "/run/shoal-disk"
 	recordingsDir = "/var/lib/shoal/recordings"
 
-	diskUnused = "The USB disk is not in use, so new recordings go to the card: %v"
+	diskUnusedMessage = "The USB disk is not in use, so new recordings go to the card: %v"
 
 	diskPollInterval = time.Second
 	// diskSettleDelay gives a second, slower disk time to appear before the first disk is erased.
@@ -72,23 +72,23 @@ func (s *System) MountDisk(ctx context.Context, timeout time.Duration) error {
 		device, err = s.findDisk(ctx, timeout)
 	}
 	if err == nil {
-		err = s.mountDisk(ctx, device)
+		err = s.mountRecordings(ctx, device)
 	}
 	if err != nil {
-		s.logToCard(diskUnused, err)
+		s.logToCard(diskUnusedMessage, err)
 	}
 	return err
 }
 
-// usbDisks lists the USB disks that have a medium and are not mounted, which excludes the boot
-// disk.
-func (s *System) usbDisks(ctx context.Context) ([]blockDevice, error) {
-	devices, err := s.usbDevices(ctx)
+// unmountedUSBDisks lists the USB disks that have a medium and are not mounted, which excludes the
+// boot disk.
+func (s *System) unmountedUSBDisks(ctx context.Context) ([]blockDevice, error) {
+	devices, err := s.allUSBDisks(ctx)
 	return slices.DeleteFunc(devices, blockDevice.mounted), err
 }
 
-// usbDevices lists the USB disks that have a medium.
-func (s *System) usbDevices(ctx context.Context) ([]blockDevice, error) {
+// allUSBDisks lists the USB disks that have a medium.
+func (s *System) allUSBDisks(ctx context.Context) ([]blockDevice, error) {
 	out, err := s.runWithTimeout(ctx, "lsblk", "--json", "--bytes", "--tree",
 		"--output", "PATH,TRAN,SIZE,LABEL,MOUNTPOINT,MODEL,SERIAL,FSTYPE,UUID")
 	if err != nil {
@@ -112,7 +112,7 @@ func (s *System) awaitDevices(
 	choose func(blockDevice) []blockDevice,
 ) (found []blockDevice, err error) {
 	for deadline := time.Now().Add(timeout); ; {
-		disks, err := s.usbDisks(ctx)
+		disks, err := s.unmountedUSBDisks(ctx)
 		for _, d := range disks {
 			found = append(found, choose(d)...)
 		}
@@ -146,7 +146,7 @@ func (s *System) formatDisk(ctx context.Context, timeout time.Duration) (string,
 	disks, err := s.awaitDevices(ctx, timeout, func(d blockDevice) []blockDevice { return []blockDevice{d} })
 	// Wait and list the disks again, so that nothing is erased if a second, slower disk appears.
 	if len(disks) == 1 && retry.Sleep(ctx, diskSettleDelay) == nil {
-		disks, err = s.usbDisks(ctx)
+		disks, err = s.unmountedUSBDisks(ctx)
 	}
 	if err = errors.Join(err, ctx.Err()); err != nil {
 		return "", err
@@ -172,10 +172,11 @@ func (s *System) eraseDisk(ctx context.Context, device string, size int64) error
 	return nil
 }
 
-// mountDisk checks the device's file system, and mounts its recordings directory over the node's.
-func (s *System) mountDisk(ctx context.Context, device string) error {
-	// withDisk unmounts diskMount when it returns, but the bind mount keeps the file system
-	// mounted.
+// mountRecordings checks the device's file system, and mounts its recordings directory over the
+// node's.
+func (s *System) mountRecordings(ctx context.Context, device string) error {
+	// withDisk unmounts diskMount when it returns, but the mount that bindRecordings has added keeps
+	// the file system mounted.
 	return s.withDisk(ctx, device, func() error { return s.bindRecordings(ctx) })
 }
 
@@ -183,7 +184,9 @@ func (s *System) mountDisk(ctx context.Context, device string) error {
 func (s *System) withDisk(ctx context.Context, device string, use func() error) error {
 	// e2fsck exits with 1 or 2 after it has repaired the file system.
 	if _, err := s.Run(ctx, "e2fsck", "-p", device); err != nil {
-		if exit, ok := errors.AsType[*exec.ExitError](err); !ok || exit.ExitCode() != 1 && exit.ExitCode() != 2 {
+		exit, ok := errors.AsType[*exec.ExitError](err)
+		wasRepaired := ok && (exit.ExitCode() == 1 || exit.ExitCode() == 2)
+		if !wasRepaired {
 			return err
 		}
 	}
@@ -203,8 +206,9 @@ func (s *System) withDisk(ctx context.Context, device string, use func() error) 
 }
 
 // bindRecordings mounts the USB disk's recordings directory over the node's recordings directory on
-// the SD card. First it creates both directories and the spool, and gives them to the user "shoal".
-// coverCard then moves the card's recordings to the spool, where the mount does not hide them.
+// the SD card. That would hide the recordings on the card, so they are moved to spoolDir, another
+// directory there. This function creates the three directories and gives them to the user "shoal".
+// coverCard then does the moving and the mounting.
 func (s *System) bindRecordings(ctx context.Context) error {
 	onCard, onDisk := s.path(recordingsDir), s.path(diskMount, "recordings")
 	for _, dir := range []string{onCard, s.path(spoolDir), onDisk} {

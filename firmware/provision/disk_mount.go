@@ -41,18 +41,21 @@ func (s *System) RefreshDisk(ctx context.Context, connect bool) error {
 	if mounted || !connect {
 		return nil
 	}
-	device, err := s.findDisk(ctx, 0) // look once, without waiting
+	const noWait = 0
+	device, err := s.findDisk(ctx, noWait)
 	if err == nil {
-		err = s.mountDisk(ctx, device)
+		err = s.mountRecordings(ctx, device)
 	}
 	if err != nil {
-		s.logToCard(diskUnused, err)
+		s.logToCard(diskUnusedMessage, err)
 	}
 	return err
 }
 
 // releaseLostDisk unmounts the disk if its device is gone, and reports whether one is still mounted.
 func (s *System) releaseLostDisk() (mounted bool, err error) {
+	// The parent of the recordings directory is always on the card. If the recordings directory has
+	// another device number, a disk is mounted over it.
 	var card, disk unix.Stat_t
 	if err := unix.Stat(s.path(filepath.Dir(recordingsDir)), &card); err != nil {
 		return false, fmt.Errorf("stat the data directory: %w", err)
@@ -92,7 +95,7 @@ func (s *System) coverCard(onDisk string) error {
 	if err := spoolRecordings(card, spool); err != nil {
 		return err
 	}
-	bind := s.bind
+	bind := s.bind // set only by tests
 	if bind == nil {
 		bind = bindMount
 	}

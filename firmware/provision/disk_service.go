@@ -48,7 +48,7 @@ type DiskRequest struct {
 
 // diskJob is the setup of a disk, which can take minutes.
 type diskJob struct {
-	requests chan DiskRequest // has room for the one request that busy admits
+	requests chan DiskRequest // has a buffer of one, which suffices because busy rejects a second request
 
 	mu      sync.Mutex
 	busy    bool
@@ -57,7 +57,7 @@ type diskJob struct {
 
 // listDisks returns the USB disks, except those that the system has mounted for itself.
 func (s *System) listDisks(ctx context.Context) ([]Disk, error) {
-	devices, err := s.usbDevices(ctx)
+	devices, err := s.allUSBDisks(ctx)
 	disks := []Disk{}
 	for _, d := range devices {
 		// The ID is a hash of everything that lsblk reports about the disk. A request with an old ID
@@ -172,10 +172,10 @@ func (s *Service) setUpDisk(ctx context.Context, r DiskRequest) error {
 	if err == nil {
 		err = s.sys.startDiskUnit(ctx, disk.Device)
 	}
-	// If the setup has failed, undo expectDisk, so that later boots do not wait for this disk.
-	// There are three exceptions: the board already expected a disk before this call; ctx has
-	// ended, so the unit may still mount the disk; or the disk is mounted in spite of the error.
-	if err != nil && !wasExpected && ctx.Err() == nil && !s.sys.diskMounted() {
+	// If the setup has failed and left no disk mounted, restore the earlier setting, so that later
+	// boots do not wait for this disk.
+	mayStillMount := ctx.Err() != nil // the wait was canceled, but the unit keeps running
+	if err != nil && !wasExpected && !mayStillMount && !s.sys.diskMounted() {
 		_, undoErr := s.expectDisk(ctx, false)
 		return errors.Join(err, undoErr)
 	}
@@ -185,19 +185,19 @@ func (s *Service) setUpDisk(ctx context.Context, r DiskRequest) error {
 // expectDisk stores whether the board uses a USB disk, and returns the previous value. It also
 // writes or removes diskRequestFile, without which RefreshDisk mounts nothing.
 func (s *Service) expectDisk(ctx context.Context, expected bool) (previous bool, err error) {
+	// Only the goroutine of Service.Run may use s.state.
 	return callInRun(ctx, s, func() (bool, error) {
 		previous := s.state.USBDisk
 		next := s.state
 		next.USBDisk = expected
-		// A marker file tells the node to expect a disk. At boot, markDisk updates that file only
-		// if DiskMarked differs from USBDisk. Keep the two equal here, because the running node
-		// writes the marker file itself when the disk appears.
+		// DiskMarked is the value of USBDisk that the node has been told; at boot, markDisk passes on
+		// a difference. There is nothing to pass on here, because the running node notices the disk.
 		next.DiskMarked = expected
 		if err := s.sys.saveState(next); err != nil {
 			return previous, err
 		}
 		s.state = next
-		var request string
+		var request string // empty removes the file
 		if expected {
 			request = diskUse
 		}

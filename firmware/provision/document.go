@@ -90,7 +90,8 @@ func (d document) lines() (lines [][]char) {
 func (d document) blankOut(chars []char) []byte {
 	out := bytes.Clone(d.raw)
 	for _, c := range chars {
-		// In UTF-16, the repeated spaces are longer than the character, and copy drops the excess.
+		// Repeat gives one space per byte of the character. A UTF-16 space has two bytes, so that is
+		// twice as much as needed, and copy drops the excess.
 		copy(out[c.start:c.end], bytes.Repeat(d.space, c.end-c.start))
 	}
 	return out

@@ -47,7 +47,7 @@ func (s *System) applyImagerFiles(st *state) error {
 	files, errs := s.readImagerFiles(slices.Concat(cmdline, names)) // a later file's country wins
 	_, onTrial := s.runningSlot()
 	switch {
-	case len(files.names) == 0:
+	case len(files.names) == 0: // no file could be parsed
 	case onTrial:
 		// This is the first boot of an update, which can still be rolled back. The files were left
 		// on the card by an older release that ignored them. Applying them now would replace newer
@@ -107,7 +107,7 @@ func (s *System) readImagerFiles(names []string) (files parsedImagerFiles, errs 
 // each invalid setting.
 func (s *System) storeImagerSettings(st *state, files parsedImagerFiles) (warnings []error, _ error) {
 	next, applied, lineErrors := files.settings.apply(*st)
-	next.UnerasedImager = files.checksum
+	next.UnerasedImager = files.checksum // keeps a later boot from applying the same files again
 	if err := s.saveState(next); err != nil {
 		return nil, fmt.Errorf("the settings from Raspberry Pi Imager were not applied: %w", err)
 	}
@@ -123,8 +123,8 @@ func (s *System) storeImagerSettings(st *state, files parsedImagerFiles) (warnin
 	return warnings, nil
 }
 
-// markImagerErased forgets the checksum of the erased files, so that later files take effect even
-// if they are identical.
+// markImagerErased clears st.UnerasedImager, the checksum of the files that were applied but not yet
+// erased. Later files then take effect even if they are identical.
 func (s *System) markImagerErased(st *state) error {
 	if st.UnerasedImager == "" {
 		return nil

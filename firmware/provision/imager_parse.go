@@ -54,7 +54,7 @@ func (s *imagerSettings) parseScript(script []byte) error {
 // shellWords splits a line at spaces and removes quotes as sh does, but expands nothing. It reports
 // whether all quotes were closed.
 func shellWords(line string) (words []string, complete bool) {
-	var word []byte // nil between words
+	var word []byte // nil between words; empty but not nil for a word such as ""
 	var quote byte  // the open quote, or 0 outside quotes
 	for i := 0; i < len(line); i++ {
 		c := line[i]

@@ -64,8 +64,8 @@ func (n Network) accessPointName() string {
 }
 
 // clientNetwork returns a systemd.network(5) file for the interfaces whose names match the given
-// patterns. The static address, if there is one, is used only if isPrimary is true. Routes with a
-// lower metric are preferred.
+// patterns. isPrimary marks the interfaces that get the static address, if there is one; the others
+// use DHCP. Routes with a lower metric are preferred.
 func clientNetwork(n Network, namePatterns string, isPrimary bool, metric int) string {
 	var b strings.Builder
 	isStatic := isPrimary && n.Address != ""

@@ -230,5 +230,7 @@ func validHostPrefix(p netip.Prefix) bool {
 	}
 	// The network and broadcast addresses are the first and last of the prefix. A /31 or /32 has
 	// neither (RFC 3021).
-	return a.Is6() || p.Bits() >= 31 || p.Contains(a.Prev()) && p.Contains(a.Next())
+	hasReservedEnds := !a.Is6() && p.Bits() < 31
+	isFirstOrLast := !p.Contains(a.Prev()) || !p.Contains(a.Next())
+	return !hasReservedEnds || !isFirstOrLast
 }

@@ -23,7 +23,7 @@ const (
 	wordValue   valueKind = iota // ends at a comment
 	listValue                    // words, separated by commas or spaces or given as "- item" lines
 	textValue                    // may contain "#"
-	secretValue                  // like textValue, and cleared to the end of the line
+	secretValue                  // like textValue, but erased from the file up to the end of the line
 )
 
 // setupKeys lists the keys of the setup file and the kind of value that each takes.
@@ -60,8 +60,10 @@ type lineError struct {
 
 var (
 	keySeparators = regexp.MustCompile(`[\s_.\-–]+`)
-	wordComment   = regexp.MustCompile(`(^|\s+)#.*`)
-	textComment   = regexp.MustCompile(`(^|\s+)#(\s.*|$)`)
+	// Both kinds of comment start at a "#" that begins the text or follows a space. In free text,
+	// the "#" must also be followed by a space or end the line, so that "Cafe #1" stays whole.
+	wordComment = regexp.MustCompile(`(^|\s+)#.*`)
+	textComment = regexp.MustCompile(`(^|\s+)#(\s.*|$)`)
 	// Editors choose the direction of a typographic quote by context, so any of them closes a
 	// value.
 	doubleQuoted = regexp.MustCompile(`^(?:["“”„]|« ?)(.*?)(?:["“”]| ?»)(\s+#.*)?$`)
@@ -84,7 +86,8 @@ func parse(d document) (entries []entry, lineErrors []lineError) {
 			continue
 		}
 		// "wifi:" and "join:" only introduce nested keys, and are not settings themselves.
-		if splitter.section == key && (key == "wifi" || key == "join") {
+		startsSection := splitter.section == key
+		if startsSection && (key == "wifi" || key == "join") {
 			continue
 		}
 		e, err := parseValue(key, strings.TrimSpace(text), source)
@@ -175,7 +178,7 @@ func parseValue(key, value string, source []char) (entry, error) {
 		e.value, comment = strings.NewReplacer(`\\`, `\`, `\"`, `"`).Replace(m[1]), m[2]
 	} else if m := singleQuoted.FindStringSubmatch(value); m != nil {
 		e.value, comment = strings.ReplaceAll(m[1], "''", "'"), m[2]
-	} else if strings.IndexAny(value, `"'“”„«‘’`) == 0 {
+	} else if strings.IndexAny(value, `"'“”„«‘’`) == 0 { // starts with a quote
 		return e, fmt.Errorf("%s has no closing quote; if the quote is part of the value, put another pair of quotes around it", key)
 	} else {
 		pattern := wordComment
@@ -200,7 +203,8 @@ func parseValue(key, value string, source []char) (entry, error) {
 	}
 	// Other values are erased only up to their comment, which stays in the file.
 	trimmed := strings.TrimRightFunc(charsToString(source), unicode.IsSpace)
-	e.source = source[:utf8.RuneCountInString(strings.TrimSuffix(trimmed, comment))]
+	charsBeforeComment := utf8.RuneCountInString(strings.TrimSuffix(trimmed, comment))
+	e.source = source[:charsBeforeComment]
 	return e, nil
 }
 

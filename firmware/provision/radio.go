@@ -9,8 +9,8 @@ import (
 )
 
 const (
-	supplicantUnit = "shoal-wifi.service"
-	hostapdUnit    = "shoal-access-point.service"
+	supplicantUnit = "shoal-wifi.service"         // joins a network as a client
+	hostapdUnit    = "shoal-access-point.service" // runs the access point
 )
 
 // radio switches the wireless interface between client and access point. The interface cannot be
@@ -30,9 +30,13 @@ type radio struct {
 // radioConfig identifies the inputs of the generated configuration files. The files are regenerated
 // only when this value changes.
 type radioConfig struct {
-	iface, unit string
-	revision    int // revision of the network settings; -1 after a failed attempt
+	iface    string
+	unit     string // the systemd unit to run: supplicantUnit, hostapdUnit, or "" for neither
+	revision int    // revision of the network settings, or failedRevision
 }
+
+// failedRevision marks a failed attempt. It equals no real revision, so reconcile tries again.
+const failedRevision = -1
 
 // restartSearch makes the radio look for a network again.
 func (r *radio) restartSearch() { r.fallbackOpen, r.lastOnline = false, time.Now() }
@@ -88,7 +92,7 @@ func (r *radio) reconcile(ctx context.Context, n Network, revision int, interfac
 		return state, nil
 	}
 	if err := r.apply(ctx, n, want); err != nil {
-		r.applied = &radioConfig{revision: -1} // matches nothing, so the next step tries again
+		r.applied = &radioConfig{revision: failedRevision}
 		return state, err
 	}
 	r.applied = &want
@@ -129,25 +133,25 @@ func (r *radio) apply(ctx context.Context, n Network, want radioConfig) error {
 	if _, err := r.sys.runWithTimeout(ctx, "systemctl", append([]string{"stop"}, unwanted...)...); err != nil {
 		return err
 	}
-	var network string
+	var networkdConfig string
 	files := map[string]string{}
 	switch want.unit {
 	case supplicantUnit:
 		const isPrimary = true // a static address belongs to Wi-Fi while the board joins a network
-		network = clientNetwork(n, want.iface, isPrimary, wifiMetric)
+		networkdConfig = clientNetwork(n, want.iface, isPrimary, wifiMetric)
 		files[supplicantFile], files[supplicantEnvFile] = supplicantConfig(n.WiFi), "INTERFACE="+want.iface+"\n"
 	case hostapdUnit:
-		network = accessPointNetwork(want.iface)
+		networkdConfig = accessPointNetwork(want.iface)
 		files[hostapdFile] = hostapdConfig(n, want.iface)
 	}
 	// "start" leaves a running unit alone, so that an unrelated change, such as a new DNS server,
 	// disconnects nobody. The unit is restarted only if its own files have changed.
 	verb := "start"
-	lastAttemptFailed := r.applied != nil && r.applied.revision < 0
+	lastAttemptFailed := r.applied != nil && r.applied.revision == failedRevision
 	if lastAttemptFailed {
 		verb = "restart" // the failed attempt may have written the files
 	}
-	errs := []error{r.sys.writeOrRemove(wirelessNetworkFile, network, 0o644)}
+	errs := []error{r.sys.writeOrRemove(wirelessNetworkFile, networkdConfig, 0o644)}
 	for name, content := range files {
 		changed, err := r.sys.writeFile(name, []byte(content), 0o600)
 		errs = append(errs, err)

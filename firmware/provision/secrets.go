@@ -21,11 +21,14 @@ const mask = '*'
 // maxKeyLength is how many characters of an invalid line are searched for the end of its key.
 const maxKeyLength = 40
 
-// passwordKey matches an unknown key that names a password, whichever key it resembles most.
+// passwordKey matches a misspelled key that looks like a word for "password". Its value counts as a
+// secret even if the nearest known key is not a secret's.
 var passwordKey = regexp.MustCompile(`pas|pw|psk`)
 
 // maskOut replaces characters with the mask in the file's bytes.
 func (d document) maskOut(file []byte, chars []char) {
+	// d.space is a space in the file's encoding, so this is an asterisk in that encoding. copy drops
+	// whatever Repeat gives beyond the character's length.
 	encoded := bytes.ReplaceAll(d.space, []byte{' '}, []byte{mask})
 	for _, c := range chars {
 		copy(file[c.start:c.end], bytes.Repeat(encoded, c.end-c.start))
@@ -111,7 +114,7 @@ func (f *setupFile) secrets(applied []entry, heldBefore map[string]string) (expo
 func (s *System) maskFiles(files []*setupFile) error {
 	var errs []error
 	for _, f := range files {
-		if exposed, _ := f.secrets(nil, nil); len(exposed) > 0 {
+		if exposed, _ := f.secrets(nil, nil); len(exposed) > 0 { // nothing is applied or held
 			f.doc.maskOut(f.doc.raw, exposed)
 			errs = append(errs, s.writeCardFile(f.name, f.doc.raw, overwriteInPlace))
 		}
@@ -132,11 +135,11 @@ func (s *System) forgetSecrets(st *state) error {
 // and reports whether there is such a part. The entry also has a value, which can be held, only if
 // the line's key resembles the key of a secret and the text after it can be parsed.
 func possibleSecret(line []char) (entry, bool) {
-	name, source := splitInvalidLine(trimSpace(line))
-	key := nearestKey(name)
+	typedKey, source := splitInvalidLine(trimSpace(line))
+	key := nearestKey(typedKey)
 	// A line is harmless if its key resembles a known setting that is no secret, and does not look
 	// like a word for "password" either. A line with an unrecognizable key may hold anything.
-	isHarmless := key != "" && setupKeys[key] != secretValue && !passwordKey.MatchString(name)
+	isHarmless := key != "" && setupKeys[key] != secretValue && !passwordKey.MatchString(typedKey)
 	if isHarmless || len(source) == 0 {
 		return entry{}, false
 	}

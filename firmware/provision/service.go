@@ -52,8 +52,9 @@ type Service struct {
 	appliedRevision int      // the revision last applied to the host name and wired interfaces
 	previousNetwork *Network // settings to restore if the latest change fails to connect
 	joinFailed      bool     // the current attempt to join Wi-Fi has timed out
-	lastError       string
+	lastError       string   // the last error that reconcile has logged
 
+	// testGateway checks whether the configured gateway answers before gatewayDeadline.
 	gateway         gatewayState
 	gatewayDeadline time.Time
 
@@ -138,6 +139,7 @@ func (s *Service) Run(ctx context.Context) error {
 // but a repeated error is logged only once.
 func (s *Service) reconcile(ctx context.Context) {
 	hasNewSettings := s.appliedRevision != s.revision
+	// finishReset is not about the network: it finalizes a factory reset once an update is confirmed.
 	err := errors.Join(s.finishReset(), s.applyHost(ctx))
 	interfaces, listErr := s.sys.Interfaces()
 	err = errors.Join(err, listErr)
@@ -265,7 +267,8 @@ func (s *Service) storeNetwork(n Network) error {
 	}
 	// Look for a network again, unless the fallback access point is open and the change does not
 	// affect Wi-Fi. In that case the access point stays open for its users.
-	if n.WiFi != s.state.Network.WiFi || !s.radio.fallbackOpen || n.accessPointMode() != AccessPointAuto {
+	keepsFallbackOpen := s.radio.fallbackOpen && n.WiFi == s.state.Network.WiFi && n.accessPointMode() == AccessPointAuto
+	if !keepsFallbackOpen {
 		s.radio.restartSearch()
 	}
 	s.state = next

@@ -30,7 +30,8 @@ var (
 	hostPattern  = regexp.MustCompile(`^[\w.:%-]+$`)
 )
 
-// fieldKeys maps the fields of a FieldError to keys of the setup file.
+// fieldKeys converts the field of a FieldError to a key of the setup file. For example,
+// accessPoint.name becomes access_point_name.
 var fieldKeys = strings.NewReplacer("accessPoint.mode", "access_point", "accessPoint", "access_point", ".", "_")
 
 // setup is the result of applying a setup file to the stored state.
@@ -104,11 +105,11 @@ func (s *setup) checkCombinations(values map[string][]string, lines map[string]i
 	}
 	// A stored value can become invalid through a change to another key, such as a stored gateway
 	// that is outside a new address's network. The invalid key then has no line in the file, so
-	// causes names the other key, on whose line the error is reported.
-	causes := map[string]string{"wifi_name": "wifi_password", "gateway": "address"}
+	// relatedKey names the other key, on whose line the error is reported.
+	relatedKey := map[string]string{"wifi_name": "wifi_password", "gateway": "address"}
 	for _, e := range s.Network.FieldErrors() {
 		key := fieldKeys.Replace(e.Field)
-		lineErrors = append(lineErrors, lineError{cmp.Or(lines[key], lines[causes[key]]), key + " " + e.Problem})
+		lineErrors = append(lineErrors, lineError{cmp.Or(lines[key], lines[relatedKey[key]]), key + " " + e.Problem})
 	}
 	return lineErrors
 }
@@ -175,9 +176,9 @@ func (s *setup) set(key, value string) error {
 		}
 		s.USBDisk = lower == diskUse || lower == diskFormat
 		s.formatDisk = lower == diskFormat
-		// At boot, markDisk updates the marker file that tells the node to expect a disk, but only
-		// if DiskMarked differs from USBDisk. Make them differ, so that the marker is updated even
-		// if the user has entered the same value again.
+		// DiskMarked is the value of USBDisk that the node has been told; at boot, markDisk passes on
+		// a difference. Make them differ, so that the node is told even if the user has entered the
+		// same value again.
 		s.DiskMarked = !s.USBDisk
 	}
 	return nil

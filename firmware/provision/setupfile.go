@@ -65,7 +65,7 @@ func (s *System) findSetupFile() (*setupFile, error) {
 // applySetupFile moves the values of the setup file into the stored state. It returns the setup
 // that is in effect, even if it also returns an error.
 func (s *System) applySetupFile(old state) (setup, error) {
-	current := setup{state: old}
+	current := setup{state: old} // replaced by next, the result of the file, once that is saved
 	f, err := s.findSetupFile()
 	if err != nil {
 		return current, errors.Join(err, s.forgetSecrets(&current.state))
@@ -74,16 +74,16 @@ func (s *System) applySetupFile(old state) (setup, error) {
 		return current, s.markCleared(&current.state, nil)
 	}
 	f.unmask(old.HeldSecrets)
-	next, entries, lineErrors := f.plan(old)
+	next, entries, mistakesErr := f.plan(old)
 	// If the file has a mistake, its secrets are not applied. Their characters (exposed) are
 	// overwritten with asterisks below, and their values (held) are stored until the file is
 	// corrected.
 	exposed, held := f.secrets(entries, old.HeldSecrets)
 	// There is nothing to apply and nothing to mask, so the file need not be rewritten.
 	if len(entries) == 0 && len(exposed) == 0 {
-		return current, errors.Join(lineErrors, s.markCleared(&current.state, held))
+		return current, errors.Join(mistakesErr, s.markCleared(&current.state, held))
 	}
-	// Skip a file that was applied at an earlier boot, but whose values could not be erased then.
+	// Apply the file, unless an earlier boot has applied it and only failed to clear it.
 	if sum := fmt.Sprintf("%x", sha256.Sum256(f.doc.raw)); sum != old.Uncleared {
 		next.Uncleared = sum
 		// Keep the previously held secrets too until the file has been rewritten. If the power
@@ -92,21 +92,21 @@ func (s *System) applySetupFile(old state) (setup, error) {
 		maps.Copy(next.HeldSecrets, old.HeldSecrets)
 		maps.Copy(next.HeldSecrets, held)
 		if err := s.saveState(next.state); err != nil {
-			return current, errors.Join(lineErrors, fmt.Errorf("%s was not applied: %w", f.name, err))
+			return current, errors.Join(mistakesErr, fmt.Errorf("%s was not applied: %w", f.name, err))
 		}
 		current = next
 		s.logApplied(f.name, entries)
 	}
-	var values []char
+	var appliedChars []char
 	for _, e := range entries {
-		values = append(values, e.source...)
+		appliedChars = append(appliedChars, e.source...)
 	}
-	cleared := f.doc.blankOut(values)
+	cleared := f.doc.blankOut(appliedChars)
 	f.doc.maskOut(cleared, exposed)
 	if err := s.writeCardFile(f.name, cleared, overwriteInPlace); err != nil {
-		return current, errors.Join(lineErrors, fmt.Errorf("%s was read, but its secrets are still on the card: %w", f.name, err))
+		return current, errors.Join(mistakesErr, fmt.Errorf("%s was read, but its secrets are still on the card: %w", f.name, err))
 	}
-	return current, errors.Join(lineErrors, s.markCleared(&current.state, held))
+	return current, errors.Join(mistakesErr, s.markCleared(&current.state, held))
 }
 
 // markCleared forgets the checksum of the last setup file once its values are erased, so that the

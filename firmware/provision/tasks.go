@@ -64,16 +64,16 @@ func (s *Service) finishTask(r taskResult) (struct{}, error) {
 	default:
 		return struct{}{}, nil // a repeated report
 	}
-	// A task that has ended is removed from the stored state, with one exception. ResetSlot is set
-	// while the rollback of an update could still repeat a factory reset, and the repeated reset
-	// would need the password again. The task is then removed only in memory, and finishReset saves
-	// the state later.
-	if !r.Retry && next.ResetSlot == "" {
+	hasEnded := !r.Retry
+	// After a factory reset during an unconfirmed update, a rollback would repeat the reset and need
+	// the tasks again. They then stay in the saved state, until finishReset saves it later.
+	resetMayRepeat := next.ResetSlot != ""
+	if hasEnded && !resetMayRepeat {
 		if err := s.sys.saveState(next); err != nil {
 			return struct{}{}, err
 		}
 	}
-	if !r.Retry {
+	if hasEnded {
 		s.state = next
 	}
 	if r.Error == "" {
