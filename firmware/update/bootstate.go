@@ -29,6 +29,8 @@ const (
 
 	goodSlot = "9" // BOOT_x_LEFT (boot attempts left) of a confirmed slot
 	badSlot  = "0" // BOOT_x_LEFT of a slot that must not boot
+
+	oneAttemptLeft = "1" // BOOT_x_LEFT of a slot on trial that may boot once more
 )
 
 // ErrWrongSlot is returned by New if the boot state was unreadable and the board did not start the
@@ -121,11 +123,11 @@ func (in *Installer) syncBootState() {
 	var err error
 	switch state, backup := in.readBootState(); {
 	case state == nil:
-		// Without a copy, rebuild the state so that the running slot starts next. A slot on trial
-		// gets one more attempt, with the other slot as its fallback. A confirmed slot gets no
-		// fallback.
+		// Restore the state from its backup copy. If there is none, put a state in its place that
+		// starts the running slot next. A slot on trial gets one more attempt, with the other slot
+		// as its fallback. A confirmed slot gets no fallback.
 		if backup == nil && in.status().Trial {
-			backup = in.newBootState(in.system.slot, "1", goodSlot)
+			backup = in.newBootState(in.system.slot, oneAttemptLeft, goodSlot)
 		} else if backup == nil {
 			backup = in.newBootState(in.system.slot, goodSlot, badSlot)
 		}

@@ -49,7 +49,7 @@ type Installer struct {
 	health chan Health
 
 	mu       sync.Mutex
-	onTrial  bool    // the running slot has not been committed yet
+	onTrial  bool    // starts as system.onTrial, but is cleared when the running slot is committed
 	reserved bool    // a transfer or a job is using the bundle file or the slots
 	bundle   *Bundle // the stored bundle, or nil
 	last     *record // the last attempt; replaced instead of modified
@@ -206,7 +206,8 @@ func (in *Installer) endInstall(ctx context.Context, state State, cause *helper.
 			in.opts.Log.Error("failed to query RAUC", "error", err)
 		}
 		other := otherSlot(in.system.slot)
-		// RAUC has finished after all if the other slot boots next and is not confirmed yet.
+		// RAUC has finished after all if the other slot boots next and has not been committed yet.
+		// A committed slot has the attempt count goodSlot.
 		if boot, _ := in.readBootState(); boot.nextSlot() == other && boot.attemptsLeft(other) != goodSlot {
 			state, cause = Installed, nil
 		}

@@ -99,7 +99,8 @@ func (in *Installer) recoverAttempt() {
 		last = *in.last
 	}
 	sys := in.system
-	// A record without a slot is matched by its version.
+	// The new slot is the one that did not run the installation. last.Slot is empty if the update
+	// was installed without the helper, and the running version must then be the update's.
 	isNewSlotRunning := last.Slot != sys.slot && (last.Slot != "" || last.Version == sys.version)
 	switch {
 	case sys.onTrial && last.State == RolledBack && last.Boot == sys.bootID:

@@ -35,10 +35,10 @@ const (
 type driver struct {
 	*Service
 	plan         Plan
-	index        uint64    // log index at which plan was read
-	watchHelper  bool      // the helper may have an unfinished attempt
+	index        uint64    // Raft log index at which plan was read
+	watchHelper  bool      // the helper may have an unfinished update, so poll checks it after a rollout too
 	lastResponse time.Time // when the current step's node last responded
-	lastError    string
+	lastError    string    // the last error that was logged, so that repeats are not
 
 	failedCopies int
 	nextCopyAt   time.Time
@@ -167,6 +167,7 @@ func (d *driver) cancelPlan(ctx context.Context) error {
 
 // beginStep copies the bundle to this node if necessary, and otherwise starts to install it.
 func (d *driver) beginStep(ctx context.Context, stored *update.Bundle) error {
+	// callCtx ends after callTimeout. That is too short for a copy, which therefore uses ctx.
 	return d.runIfUnblocked(ctx, func(callCtx context.Context) error {
 		want := d.plan.Bundle
 		if stored != nil && stored.SHA256 == want.SHA256 {
@@ -227,6 +228,8 @@ func (d *driver) runIfUnblocked(ctx context.Context, action func(context.Context
 	if err != nil {
 		return err
 	}
+	// d.plan comes from this node's replica, which may be behind. latest is the cluster's current
+	// plan.
 	if latest.revision != d.plan.revision {
 		return nil
 	}

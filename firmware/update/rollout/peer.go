@@ -81,7 +81,7 @@ func (s *Service) Handle(_ string, conn net.Conn) {
 	}
 }
 
-// serve performs a request on this node.
+// serve performs a request on this node. body holds the bundle of an upload.
 func (s *Service) serve(ctx context.Context, req request, body io.Reader) (resp response, err error) {
 	// An upload takes as long as its bundle needs. All other requests get a deadline.
 	if req.Op != opUpload {
@@ -106,7 +106,7 @@ func (s *Service) serve(ctx context.Context, req request, body io.Reader) (resp 
 	return resp, err
 }
 
-// call performs a request on any node.
+// call performs a request on any node: through serve on this one, and through send on another.
 func (s *Service) call(ctx context.Context, node string, req request, body io.Reader) (response, error) {
 	if node == s.opts.Self {
 		return s.serve(ctx, req, body)
