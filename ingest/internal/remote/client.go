@@ -39,17 +39,19 @@ type client struct {
 	opts   Options
 	dialer *dialer
 	http   *http.Client
-	memory *reservation
+	memory *reservation // the Source's share of the memory budget for downloads
 }
 
 func newClient(o Options) *client {
+	// fetch.Dialer(false) refuses private addresses.
 	c := &client{opts: o, dialer: &dialer{dialPublic: fetch.Dialer(false).DialContext, allowPrivate: o.AllowPrivate}}
 	c.memory = &reservation{pool: o.Memory, costs: map[fileKind]int64{}}
+	const plain, secure = false, true
 	c.http = &http.Client{
 		Jar: new(jar),
 		Transport: &http.Transport{
-			DialContext:    func(ctx context.Context, _, address string) (net.Conn, error) { return c.dial(ctx, address, false) },
-			DialTLSContext: func(ctx context.Context, _, address string) (net.Conn, error) { return c.dial(ctx, address, true) },
+			DialContext:    func(ctx context.Context, _, address string) (net.Conn, error) { return c.dial(ctx, address, plain) },
+			DialTLSContext: func(ctx context.Context, _, address string) (net.Conn, error) { return c.dial(ctx, address, secure) },
 			MaxIdleConns:   8, MaxIdleConnsPerHost: 3, MaxResponseHeaderBytes: maxHeaderSize,
 		},
 		CheckRedirect: func(r *http.Request, via []*http.Request) error {
@@ -86,7 +88,8 @@ func (c *client) dial(ctx context.Context, address string, secure bool) (net.Con
 	return &conn{Conn: encrypted}, nil
 }
 
-// authorize adds the credentials if the request goes to the entered host and is no less secure.
+// authorize adds the credentials if the request goes to the host of the URL that the user entered,
+// and is no less secure than that URL.
 func (c *client) authorize(r *http.Request) {
 	r.Header.Del("Authorization")
 	entered := c.opts.URL
@@ -131,7 +134,8 @@ func (c *client) isOwn(ctx context.Context, text string) bool {
 	return false
 }
 
-// open requests a file or byte range, and returns a successful response.
+// open requests a file or byte range, and returns a successful response. at is the location of the
+// playlist against which r's URI is resolved.
 func (c *client) open(ctx context.Context, at location, r resource, kind fileKind) (*http.Response, error) {
 	u, err := at.resolve(r.uri, kind)
 	if err != nil {
@@ -174,8 +178,8 @@ func (c *client) download(ctx context.Context, at location, r resource, kind fil
 // conn enforces idleTimeout, and turns SHOUTcast's "ICY 200 OK" into HTTP.
 type conn struct {
 	net.Conn
-	requested atomic.Bool // the next bytes start a response
-	rewritten bytes.Buffer
+	requested atomic.Bool  // the next bytes start a response
+	rewritten bytes.Buffer // the unread rest of a response's start, with "ICY" replaced
 }
 
 func (c *conn) Write(p []byte) (int, error) {

@@ -29,15 +29,15 @@ const (
 
 // cursor is the position in a stream's media playlists. It outlasts a Run.
 type cursor struct {
-	last     segment // the last one that was read or skipped
-	playlist string  // the URL of its playlist
-	listed   segment // the end of a playlist that is not yet known to be live
-	seen     history // of the segments that were read
+	last     segment // the last one that was read or skipped, even if its download failed
+	playlist string  // the URL of the playlist that last came from
+	listed   segment // the final entry of a playlist that is not yet known to be live; see join
+	seen     history // hashes of the content of the segments that were read
 
-	received   int64     // the number of the last segment that did not fail
+	received   int64     // sequence number of the last segment whose download did not fail
 	receivedAt time.Time // about when it was first listed
 
-	renumberedAt time.Time // when a playlist first failed to continue last, or zero
+	renumberedAt time.Time // when the numbering first stopped agreeing with last, or zero
 	balanced     bool      // the old numbering has returned before, which suggests a load balancer
 }
 
@@ -168,11 +168,12 @@ func (f *follower) limitBacklog(segments []segment) []segment {
 }
 
 // liveEdge skips ahead, and returns the newest segments that fit into the playback delay (see
-// lead).
+// lead). It sets f.interrupted, which marks the next segment as a discontinuity.
 func (f *follower) liveEdge() []segment {
 	f.interrupted = true
 	all, span := f.list.segments, f.lead()+f.list.target/4
-	if f.index > 0 && len(f.seen.hashes) == 0 { // the first read of a separate audio playlist
+	isSeparateAudio, isFirstRead := f.index > 0, len(f.seen.hashes) == 0
+	if isSeparateAudio && isFirstRead {
 		span += f.list.target // separate audio must not start later than the video
 	}
 	i := len(all) - 1

@@ -46,8 +46,8 @@ type follower struct {
 	attempts           int       // failed downloads of the next segment
 	buf                []byte    // holds the latest segment
 
-	init     resource
-	initData []byte
+	init     resource // where the last init segment was downloaded from
+	initData []byte   // its content
 }
 
 func (f *follower) url() *url.URL { return f.choice.playlists[f.index] }
@@ -68,9 +68,10 @@ func (f *follower) next(ctx context.Context) (*download, error) {
 			f.attempts = 0
 			f.reloadAfter(0)
 		}
-		selected, cancel := context.WithCancel(ctx)
+		// variantCtx also ends when the selector chooses another variant.
+		variantCtx, cancel := context.WithCancel(ctx)
 		stop := context.AfterFunc(f.choice.ctx, cancel)
-		d, err := f.await(selected, start)
+		d, err := f.await(variantCtx, start)
 		stop()
 		cancel()
 		if err == ErrEnded {
@@ -84,7 +85,8 @@ func (f *follower) next(ctx context.Context) (*download, error) {
 }
 
 // await retries the selected variant until it has a segment, or until the buffer that was full at
-// start has been empty for offlineDelay.
+// start has been empty for offlineDelay. start is when the wait for this segment began, perhaps
+// with another variant, and selectedAt is when it began with this one.
 func (f *follower) await(ctx context.Context, start time.Time) (*download, error) {
 	var playlistErr, segmentErr error
 	for selectedAt := time.Now(); ctx.Err() == nil; {
@@ -137,7 +139,8 @@ func (f *follower) explain(playlistErr, segmentErr error) error {
 	// in the error.
 	other := progress[1-f.index]
 	otherWorks := f.count > 1 && other.playlistErr == nil && !other.ended
-	if playlistErr == nil && other.isFailing() { // both playlists have stopped growing
+	// If this playlist loads but the other is overdue or failing too, neither is to blame alone.
+	if playlistErr == nil && other.isFailing() {
 		otherWorks = false
 	}
 	switch {
@@ -147,7 +150,7 @@ func (f *follower) explain(playlistErr, segmentErr error) error {
 		return partError(reasonPlaylist, "the video playlist", cmp.Or(playlistErr, errStalled))
 	case playlistErr == nil, playlistErr == ErrOffline:
 		return ErrOffline
-	case f.choice.depth == 0: // the playlist is at the entered URL
+	case f.choice.depth == 0: // no multivariant playlist led here, so there is no part to name
 		return playlistErr
 	}
 	return partError(reasonPlaylist, "the media playlist", playlistErr)

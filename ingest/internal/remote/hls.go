@@ -22,11 +22,14 @@ const (
 	maxSegmentFrames   = 12_000
 	maxConversionDelay = 1500 * time.Millisecond
 	mpegClockRate      = 90_000
+
+	// Values of hlsReader.readTime.
+	readAtOnce, readAtHalfSpeed, readAtDoubleSpeed = 0, 2, 0.5
 )
 
 // hlsState is shared by the readers of one stream.
 type hlsState struct {
-	title     atomic.Pointer[string] // the track title from a Shoal origin's API
+	title     atomic.Pointer[string] // the track title from the remote server's API, if it is Shoal
 	mpegClock atomic.Int64           // a recent MPEG timestamp, unwrapped
 }
 
@@ -48,9 +51,9 @@ type hlsReader struct {
 	events  []event // of the batch in progress
 	title   string
 
-	origin   int64   // the MPEG timestamp of the demuxer's time 0
+	timeZero int64   // the MPEG timestamp of the demuxer's time 0
 	readTime float64 // seconds to take for reading a second of MPEG-TS
-	initData []byte
+	initData []byte  // the init segment from which tracks was parsed, or nil
 	tracks   map[uint32]*mp4Track
 }
 
@@ -88,7 +91,7 @@ func (r *hlsReader) read(ctx context.Context) (err error) {
 
 // advance queues the current segment's events and waits for the next segment. It stores the segment
 // in r.current, or the failure in r.err. It also enlarges the queue to suit the segment's size, and
-// adds an event if the track title has changed. A title from the origin's API takes precedence over
+// adds an event if the track title has changed. A title from the server's API takes precedence over
 // an ID3 tag, and an ID3 tag over the playlist's title.
 func (r *hlsReader) advance(ctx context.Context) {
 	if r.current != nil {
@@ -207,7 +210,7 @@ func (r *hlsReader) readPackedAudio(ctx context.Context) error {
 	if audioBytes <= len(r.current.media)/2 {
 		return fail(reasonFormat, "a segment is not MPEG-TS, fragmented MP4, AAC or MP3")
 	}
-	r.origin += r.current.duration.Microseconds() * mpegClockRate / 1e6 // in case the next has no timestamp
+	r.timeZero += r.current.duration.Microseconds() * mpegClockRate / 1e6 // in case the next has no timestamp
 	r.advance(ctx)
 	return nil
 }
@@ -237,8 +240,9 @@ func (r *hlsReader) readMP4(ctx context.Context) (err error) {
 
 var _ mpegts.OriginSink = (*hlsReader)(nil)
 
-// SetOrigin keeps the timestamps of the origin, which align separate audio with the video.
-func (r *hlsReader) SetOrigin(stamp int64) { r.origin = r.shared.unwrap(stamp) }
+// SetOrigin records the MPEG timestamp of the demuxer's time 0. Packet adds it again, because the
+// remote server's own timestamps align separate audio with the video.
+func (r *hlsReader) SetOrigin(stamp int64) { r.timeZero = r.shared.unwrap(stamp) }
 
 // Announce implements mpegts.Sink.
 func (r *hlsReader) Announce(a ingest.Announcement) {
@@ -250,24 +254,24 @@ func (r *hlsReader) Announce(a ingest.Announcement) {
 	}
 }
 
-// Packet implements mpegts.Sink. It converts a packet's timestamps to the origin's 90 kHz clock and
-// adds the packet to the batch. For audio, it also sets how fast readTS may read.
+// Packet implements mpegts.Sink. It converts a packet's timestamps to the remote server's 90 kHz
+// clock and adds the packet to the batch. For audio, it also sets how fast readTS may read.
 func (r *hlsReader) Packet(p ingest.Packet) error {
 	// The demuxer's audio converter drops what comes in a burst, so readTS must slow down for it: to
 	// half of real time while the converter starts or lags, and otherwise to twice real time.
 	switch {
 	case p.Kind != media.Audio:
 	case p.Timescale == mpegClockRate: // not converted
-		r.readTime = 0
-	case p.Codec != nil || p.Delay > maxConversionDelay:
-		r.readTime = 2
+		r.readTime = readAtOnce
+	case p.Codec != nil || p.Delay > maxConversionDelay: // the converter declares its codec when it starts
+		r.readTime = readAtHalfSpeed
 	default:
-		r.readTime = 0.5
+		r.readTime = readAtDoubleSpeed
 	}
 	if rate := int64(p.Timescale); rate != 0 {
 		p.Timescale = mpegClockRate
-		p.DTS = r.origin + p.DTS*mpegClockRate/rate
-		p.PTS = r.origin + p.PTS*mpegClockRate/rate
+		p.DTS = r.timeZero + p.DTS*mpegClockRate/rate
+		p.PTS = r.timeZero + p.PTS*mpegClockRate/rate
 		r.shared.mpegClock.Store(p.DTS)
 	}
 	return r.add(p)
@@ -283,10 +287,11 @@ func (r *hlsReader) add(p ingest.Packet) error {
 		return errTooManyFrames
 	}
 	e, i := packetEvent(p), len(r.events)
-	overtakes := func(other *event) bool {
+	// Move a frame in front of the other track's frames that have a later time.
+	isLaterFrame := func(other *event) bool {
 		return other.isFrame() && other.packet.Kind != p.Kind && other.millis > e.millis
 	}
-	for e.isFrame() && i > 0 && overtakes(&r.events[i-1]) {
+	for e.isFrame() && i > 0 && isLaterFrame(&r.events[i-1]) {
 		i--
 	}
 	r.events = slices.Insert(r.events, i, e)

@@ -95,7 +95,8 @@ func parseID3(data []byte) (tag id3Tag) {
 			}
 		}
 	}
-	charset.RepairTags("", &artist, &title)
+	const noFileName = "" // a name could hint at the tags' character encoding
+	charset.RepairTags(noFileName, &artist, &title)
 	tag.title = joinTitle(artist, title)
 	return tag
 }

@@ -50,10 +50,10 @@ func parseInit(data []byte) (map[uint32]*mp4Track, error) {
 	if err := init.Unmarshal(bytes.NewReader(data)); err != nil {
 		return nil, fmt.Errorf("parse init segment: %w", err)
 	}
-	// found has the key true once there is a video track, and false once there is an audio track.
-	tracks, found := map[uint32]*mp4Track{}, map[bool]bool{}
+	tracks := map[uint32]*mp4Track{}
+	hasTrack := map[bool]bool{} // by IsVideo: whether a video or an audio track has been chosen
 	for _, t := range init.Tracks {
-		if t.Codec == nil || t.TimeScale == 0 || found[t.Codec.IsVideo()] {
+		if t.Codec == nil || t.TimeScale == 0 || hasTrack[t.Codec.IsVideo()] {
 			continue
 		}
 		c, err := codec.FromSampleEntry(t.Codec)
@@ -61,11 +61,12 @@ func parseInit(data []byte) (map[uint32]*mp4Track, error) {
 			return nil, err
 		}
 		tracks[uint32(t.ID)] = &mp4Track{codec: c, timescale: t.TimeScale}
-		found[t.Codec.IsVideo()] = true
+		hasTrack[t.Codec.IsVideo()] = true
 	}
 	if len(tracks) == 0 {
 		return nil, errors.New("the init segment has no audio or video")
 	}
+	// Each trex box holds a track's ID, followed by the defaults for its samples.
 	for _, box := range boxes(firstBox(firstBox(data, "moov"), "mvex"), "trex") {
 		trex := newFields(box)
 		if t := tracks[trex.next()]; t != nil {
@@ -219,7 +220,8 @@ func (f *fields) next() (v uint32) {
 	return v
 }
 
-// optional reads a field that is present only if flag is set.
+// optional reads a field that is present only if flag is set, and otherwise returns fallback.
+// Callers skip a field by ignoring the result.
 func (f *fields) optional(flag, fallback uint32) uint32 {
 	if f.flags&flag == 0 {
 		return fallback

@@ -35,6 +35,9 @@ const (
 	slewDivisor = 500
 	// maxHeldEvents bounds the events between two frames.
 	maxHeldEvents = 256
+
+	// Values of pacer.slewSign.
+	slowDown, normalSpeed, speedUp = 1, 0, -1
 )
 
 var errSkew = fail(reasonFormat, "the timestamps of the audio and the video do not match")
@@ -113,9 +116,9 @@ func (q *queue) put(ctx context.Context, b batch) error {
 // input is the pacer's position in a queue.
 type input struct {
 	*queue
-	batch           // its events are those that are left
-	fresh      bool // no frame of the batch has been sent
-	lastMillis int64
+	batch            // its events are those that are left
+	fresh      bool  // no frame of the batch has been sent
+	lastMillis int64 // pacer.millis at this input's last frame, or at the last jump
 }
 
 func (in *input) pop() event {
@@ -133,9 +136,9 @@ type pacer struct {
 	held   []event // to be sent before the next frame
 
 	millis   int64                // the highest timestamp since the last jump
-	due      time.Time            // when millis was due; zero at first
+	due      time.Time            // when the frame at millis plays; zero at first
 	last     map[media.Kind]int64 // each track's last timestamp since the last jump
-	slewSign time.Duration        // 1 to slow down, -1 to speed up
+	slewSign time.Duration        // slowDown, speedUp or normalSpeed
 }
 
 // run returns nil when all inputs are closed and empty. If ctx ends because the server has ended the
@@ -235,7 +238,8 @@ func (p *pacer) jumps(e *event) bool {
 	return p.due.IsZero() || jumpsBack || jumpsAhead
 }
 
-// advanceClock sets p.due to the time for a frame.
+// advanceClock sets p.due to the time at which a frame plays. That time normally advances with the
+// timestamps. in.schedule.due is only the reader's target for the start of the frame's batch.
 func (p *pacer) advanceClock(in *input, e *event) {
 	jumped := p.jumps(e)
 	if jumped {
@@ -254,20 +258,20 @@ func (p *pacer) advanceClock(in *input, e *event) {
 	// make it too early.
 	now := time.Now()
 	isTooLate := now.Sub(p.due) > maxLateness
-	isTooEarly := jumped && in.due.Sub(p.due) > in.early
+	isTooEarly := jumped && in.schedule.due.Sub(p.due) > in.schedule.early
 	if isTooLate || isTooEarly {
-		p.due = now.Add(max(0, in.due.Sub(now)))
+		p.due = now.Add(max(0, in.schedule.due.Sub(now)))
 	}
 	// At the start of each batch of the main input, adjust the speed to stay near the batch's
 	// schedule.
 	if in.fresh && in == p.inputs[0] {
-		switch offset := p.due.Sub(in.due); {
-		case offset < -in.early:
-			p.slewSign = 1
-		case offset > in.late:
-			p.slewSign = -1
+		switch offset := p.due.Sub(in.schedule.due); {
+		case offset < -in.schedule.early:
+			p.slewSign = slowDown
+		case offset > in.schedule.late:
+			p.slewSign = speedUp
 		default:
-			p.slewSign = 0
+			p.slewSign = normalSpeed
 		}
 	}
 	in.fresh = false

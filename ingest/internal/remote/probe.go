@@ -32,8 +32,8 @@ const (
 type observation struct {
 	tail            segment
 	since, probedAt time.Time // when tail was first and last seen
-	hasAdvanced     bool
-	timedOut        bool
+	hasAdvanced     bool      // tail replaced another segment between two recent probes
+	timedOut        bool      // the last probe exceeded probeTimeout, so the next gets idleTimeout
 }
 
 // overdueAfter returns how long a live playlist may stay unchanged (RFC 8216, section 6.2.1).
@@ -99,7 +99,8 @@ func (s *selector) isAhead(v *variant, index int, list playlist) bool {
 	current, progress := s.state()
 	last := progress[index].sequence
 	ahead := list.tail().sequence - last
-	return slices.Equal(v.rank, current.rank) && last > 0 && ahead > 0 && ahead <= 2*maxVariantOffset
+	isSlightlyAhead := last > 0 && ahead > 0 && ahead <= 2*maxVariantOffset
+	return slices.Equal(v.rank, current.rank) && isSlightlyAhead
 }
 
 // update records a newly loaded playlist, and judges whether it is live. A new last segment counts
@@ -108,7 +109,8 @@ func (o *observation) update(list playlist) verdict {
 	now := time.Now()
 	isRecent := now.Sub(o.probedAt) < list.overdueAfter()+idleTimeout
 	if !isRecent || !sameSegment(o.tail, list.tail()) {
-		o.tail, o.since, o.hasAdvanced = list.tail().identity(), now, isRecent
+		o.tail, o.since = list.tail().identity(), now
+		o.hasAdvanced = isRecent // after an old probe, or none, the observation starts afresh
 	}
 	o.probedAt = now
 	switch {

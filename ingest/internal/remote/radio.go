@@ -63,6 +63,8 @@ func (r *radioReader) read(ctx context.Context) error {
 	return cmp.Or(err, ErrOffline)
 }
 
+// put queues an event for the pacer, which should play it radioDelay from now. The pacer changes
+// its speed only if playback is further from that time than early and late allow.
 func (r *radioReader) put(ctx context.Context, e event) error {
 	s := schedule{due: time.Now().Add(radioDelay), early: radioDelay / 2, late: maxBacklog}
 	return r.queue.put(ctx, batch{schedule: s, events: []event{e}})
@@ -93,6 +95,8 @@ func (r *radioReader) readStream(ctx context.Context, stream *audioStream) error
 	start := r.lastMicros + r.frameMicros
 	o.Packet = func(p ingest.Packet) error {
 		rate := int64(p.Timescale)
+		// Whole seconds and the remainder are converted separately, so that the product cannot
+		// overflow.
 		micros := start + p.DTS/rate*1e6 + p.DTS%rate*1e6/rate
 		p.Timescale, p.DTS, p.PTS = 1e6, micros, micros
 		if p.Data != nil {
@@ -122,7 +126,7 @@ var streamTitle = regexp.MustCompile(`(?s)StreamTitle='(.*?)'(?:;\w+=|;?\s*$)`)
 // bytes, and a text.
 type icyReader struct {
 	in             io.Reader
-	interval, left int
+	interval, left int // left counts the bytes of audio before the next metadata
 	setTitle       func(string)
 	block          [255 * 16]byte
 	title          string

@@ -108,13 +108,15 @@ func (s *Source) Run(ctx context.Context, sink Sink) error {
 	}
 	s.variants = found.variants
 	shared := new(hlsState)
+	// The URL was a watch link, and found.video is the API's description of the video. monitor
+	// stops this Run when the video is no longer public.
 	if found.video != nil {
 		// Keep a later Run from resuming these variants. It must ask the API again, because only the
 		// API can tell whether the video is still public.
 		defer func() { s.variants = nil }()
 		wg.Go(func() { stop(s.monitor(ctx, found.video, &shared.title)) })
 	}
-	if found.audio != nil {
+	if found.audio != nil { // an Icecast stream instead of HLS
 		_, err = play(ctx, sink, []reader{newRadioReader(s, found.audio)}, nil)
 		return err
 	}
@@ -168,15 +170,17 @@ func (s *Source) runHLS(ctx context.Context, sink Sink, shared *hlsState) error 
 func play(ctx context.Context, sink Sink, readers []reader, supervise func(context.Context) error) (final bool, err error) {
 	var wg sync.WaitGroup
 	defer wg.Wait()
-	playing, stop := context.WithCancelCause(ctx)
-	defer stop(nil)
+	// When reading ends, the downloads stop but the pacer still sends what is queued. When playing
+	// ends, both stop.
+	playing, stopPlaying := context.WithCancelCause(ctx)
+	defer stopPlaying(nil)
 	reading, stopReading := context.WithCancelCause(playing)
 	defer stopReading(nil)
 
 	// After a failure, the media that is already buffered is still played, unless access is denied.
 	onFailure := func(err error) {
 		if isDenied(err) {
-			stop(err)
+			stopPlaying(err)
 		}
 		stopReading(err)
 	}
@@ -194,7 +198,7 @@ func play(ctx context.Context, sink Sink, readers []reader, supervise func(conte
 			}
 			onFailure(err)
 			if !r.output().hadFrames { // do not start a broadcast with half of the stream
-				stop(context.Cause(reading))
+				stopPlaying(context.Cause(reading))
 			}
 		})
 	}

@@ -29,9 +29,9 @@ const (
 
 // target is what a URL leads to: either audio or HLS variants.
 type target struct {
-	audio    *audioStream
-	variants []*variant // the best first
-	video    *video     // set if a watch link led here
+	audio    *audioStream // set for a radio stream
+	variants []*variant   // the best first
+	video    *video       // the API's description, if a video's watch link led here
 }
 
 // audioStream is an open connection to an Icecast or SHOUTcast server.
@@ -134,6 +134,7 @@ func (r *resolver) open(ctx context.Context, u *url.URL) (audio *audioStream, te
 		return nil, "", nil, err
 	}
 	final = response.Request.URL
+	// Refuse one of this instance's own streams. isOwn searches the text for their UUIDs.
 	if r.client.isOwn(ctx, response.Header.Get("Stream-Id")+" "+final.Path) {
 		return nil, "", final, errOwn
 	}
@@ -201,7 +202,8 @@ var (
 // sniff tells audio from a playlist by a response's first bytes, and rejects everything else.
 func sniff(r *http.Response, start []byte) (isAudio bool, err error) {
 	text, kind := strings.TrimSpace(string(charset.DecodeUnicode(start))), r.Header.Get("Content-Type")
-	// Silent MP3 can look like text, and any audio like UTF-16.
+	// Text has no control characters below the tab. That alone is not enough, because silent MP3
+	// can look like text, and any audio like UTF-16.
 	isText := !audioType.MatchString(kind) && !strings.ContainsFunc(text, func(r rune) bool { return r < '\t' })
 	switch {
 	case playlistStart.MatchString(text):
@@ -216,6 +218,7 @@ func sniff(r *http.Response, start []byte) (isAudio bool, err error) {
 		return false, nil
 	case mayBeFile(r) && !hasNominalLength(r):
 		return false, errRecording
+	// firstPacket finds MPEG-TS.
 	case firstPacket(start) >= 0, strings.HasPrefix(kind, "video/"), strings.HasPrefix(kind, "multipart/"):
 		return false, fail(reasonFormat, "video over HTTP is supported only as HLS")
 	}

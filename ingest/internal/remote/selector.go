@@ -39,13 +39,16 @@ var (
 // selector looks for another that works. A server that hangs therefore does not delay the search.
 type selector struct {
 	source          *Source
-	failures        map[string]int // by variant ID
+	failures        map[string]int // how often playback has stopped (see replace), by variant ID
 	upgradeInterval time.Duration
 
 	mu       sync.Mutex
 	current  *choice
 	progress [2]progress // of each follower
 }
+
+// Values of choice.verified.
+const probedLive, notProbed = true, false
 
 // choice is a selected variant.
 type choice struct {
@@ -76,8 +79,7 @@ func (p progress) isFailing() bool {
 
 func newSelector(source *Source) *selector {
 	s := &selector{source: source, failures: map[string]int{}, upgradeInterval: minUpgradeInterval}
-	const verified = false // the best variant is tried first, without a probe
-	s.choose(source.variants[0], verified)
+	s.choose(source.variants[0], notProbed) // the best variant is tried first
 	return s
 }
 
@@ -110,6 +112,7 @@ func (s *selector) isFailing() bool {
 func (s *selector) choose(v *variant, verified bool) {
 	next := &choice{variant: v, verified: verified}
 	next.ctx, next.cancel = context.WithCancel(context.Background())
+	// leaves lists the playable variants, the best first.
 	isLowerQuality := verified && leaves(s.source.variants)[0].isBetterThan(v)
 	s.source.isLowerQuality.Store(isLowerQuality)
 	s.mu.Lock()
@@ -146,9 +149,11 @@ func (s *selector) run(ctx context.Context) error {
 func (s *selector) failOver(ctx context.Context) error {
 	current, _ := s.state()
 	found, err := s.searchAndRefresh(ctx, s.isFailing, func(v *variant) bool { return s.failures[v.id] < maxFailures })
+	// err comes from requesting the entered URL again, and current.err from the latest probe of the
+	// current variant.
 	switch {
 	case found != nil && found != current.variant:
-		s.choose(found, true)
+		s.choose(found, probedLive)
 	case err == errRecording && current.err != nil: // the stream has become its replay
 		return ErrEnded
 	case err == ErrEnded, err == ErrNotPublic:
@@ -169,7 +174,7 @@ func (s *selector) upgrade(ctx context.Context) {
 	})
 	if found != nil {
 		s.upgradeInterval = min(2*s.upgradeInterval, maxUpgradeInterval)
-		s.choose(found, true)
+		s.choose(found, probedLive)
 	}
 }
 
@@ -179,7 +184,7 @@ func (s *selector) replace(ctx context.Context) bool {
 	s.failures[current.id]++
 	found := s.search(ctx, func() bool { return true }, func(v *variant) bool { return s.failures[v.id] == 0 })
 	if found != nil {
-		s.choose(found, true)
+		s.choose(found, probedLive)
 	}
 	return found != nil
 }
@@ -206,11 +211,11 @@ func (s *selector) searchAndRefresh(ctx context.Context, needed func() bool, eli
 // soon as one is no longer needed.
 func (s *selector) search(ctx context.Context, needed func() bool, eligible func(*variant) bool) *variant {
 	current, _ := s.state()
-	failed := map[*variant]bool{}
+	probeFailed := map[*variant]bool{}
 	for {
 		waiting := false // for a better variant to show whether it is live
 		for _, v := range leaves(s.source.variants) {
-			if failed[v] || !eligible(v) {
+			if probeFailed[v] || !eligible(v) {
 				continue
 			}
 			result := s.probe(ctx, v)
@@ -224,7 +229,7 @@ func (s *selector) search(ctx context.Context, needed func() bool, eligible func
 			case result == undecided && (v != current.variant || v.nested != nil):
 				waiting = true
 			case result == failing:
-				failed[v] = true
+				probeFailed[v] = true
 			}
 		}
 		if !waiting || retry.Sleep(ctx, retryDelay) != nil {

@@ -57,12 +57,13 @@ const keyframeTimeout = 10 * time.Second
 type keyframeGate struct {
 	Sink
 	open       bool
-	since      time.Time
-	audioCodec *ingest.Packet
+	since      time.Time      // of the last announcement, from which keyframeTimeout counts
+	audioCodec *ingest.Packet // a codec declaration that arrived while the gate was closed
 }
 
 func (g *keyframeGate) Announce(a ingest.Announcement) {
-	g.open, g.since = g.open || !a.Video, time.Now()
+	g.open = g.open || !a.Video // without video, there is nothing to wait for
+	g.since = time.Now()
 	g.Sink.Announce(a)
 }
 

@@ -21,8 +21,8 @@ const (
 
 // variant is one way to read an HLS stream: a quality, or a backup of one.
 type variant struct {
-	id        string // its place in the order of preference, which outlasts its URLs
-	rank      []int
+	id        string     // its place in the order of preference, which outlasts its URLs
+	rank      []int      // its quality, which a backup shares; see isBetterThan
 	depth     int        // the number of multivariant playlists that lead to it
 	playlists []*url.URL // the main one, and any separate audio
 	variables variables  // those that its playlists may import
@@ -71,6 +71,8 @@ func (s *Source) loadPlaylist(ctx context.Context, v *variant, index int) (text 
 }
 
 // listVariants returns the usable variants of parent's multivariant playlist, the best first.
+// parent is an empty variant at the top level. Entries with a bad URL are left out, and their error
+// is returned only if none remains.
 func (s *Source) listVariants(ctx context.Context, text string, at location, parent *variant) ([]*variant, error) {
 	infos, err := parseVariants(text, s.opts.MaxHeight, s.opts.MaxBitRate)
 	var variants []*variant
