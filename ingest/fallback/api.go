@@ -85,6 +85,7 @@ func Configured(settings *streamconfig.Store) func(media.LiveID) bool {
 // job then plays the fallback.
 func (o Options) run(ctx context.Context, job *jobs.Job, s Setting) error {
 	scheduled := func() bool { return o.HasSchedule != nil && o.HasSchedule(ctx, job.Stream) }
+	// o is a copy, so these changes apply only to this job.
 	needed := o.Needed
 	o.Player.Setting = s
 	o.Needed = func(id media.LiveID) bool { return needed(id) && !scheduled() }
@@ -125,8 +126,8 @@ func (o Options) Play(ctx context.Context, job *jobs.Job, programs func(context.
 }
 
 // reportToJob shows a problem in the job's status. If the scheduled program is on the air despite
-// the problem, as after a skipped track, the problem is reported as past. Otherwise it is reported
-// as current. A nil problem clears it.
+// the problem, as after a skipped track, the job counts as Recovered. Otherwise it is Degraded. A
+// nil problem clears the status's problem.
 func (p *Player) reportToJob(job *jobs.Job, problem error) {
 	reasons := map[string]error{"empty_playlist": ErrEmptyProgram, "unreadable": ErrUnreadable, "relay_failed": errRelayFailed}
 	if problem != nil && !p.isOffSchedule() {
@@ -147,9 +148,10 @@ func (o Options) save(ctx context.Context, r api.SettingRequest, in choice, _ *S
 	}
 	choose := o.Player.Library.Choose
 	if o.Station != nil {
-		// Only a radio station has a fixed format. The gain is not needed, so no video ID is
-		// passed.
-		if format, _ := o.Station(ctx, r.Video.LiveID(), 0); format.Codec != 0 {
+		// Only a radio station has a fixed format. The video ID matters only for the gain, which is
+		// not needed.
+		const noVideo = 0
+		if format, _ := o.Station(ctx, r.Video.LiveID(), noVideo); format.Codec != 0 {
 			choose = o.Player.Library.ChooseForStation
 		}
 	}

@@ -74,7 +74,8 @@ type Player struct {
 	MediaDeficit func() time.Duration
 	// MediaMissing reports whether a video must be skipped because its media cannot be reached.
 	MediaMissing func(*catalog.Video) bool
-	// Origins stops a video that is trimmed or cut while it plays. A node must set it.
+	// Origins checks that a recording has not been trimmed or cut since it began to play, so that
+	// the Player can stop it. A node must set it.
 	Origins *origin.Checker
 	Log     *slog.Logger
 
@@ -168,7 +169,8 @@ func (p *Player) play(ctx context.Context, item *item, out *sender, interrupted 
 			out.format, out.audioOnly, out.gain = stationFormat(f), true, gain
 		}
 	}
-	// The item can be interrupted only after some of its media has been sent.
+	// The item can be interrupted only after some of its media has been sent, which advances
+	// out.end.
 	before := out.end
 	mustStop := func() bool { return out.end > before && (p.isWithdrawn(ctx, item) || interrupted()) }
 	announce := func() {
@@ -177,6 +179,8 @@ func (p *Player) play(ctx context.Context, item *item, out *sender, interrupted 
 			p.reportStarted(item.Playing, item.setting.sourceID())
 		}
 	}
+	// The spans are the parts of the track between its silent pauses, less the Offset that has
+	// already been played.
 	for _, s := range spansOf(item.Choice.Track, item.pauses, item.Choice.Offset) {
 		if err := p.playSpan(ctx, item, s, out, announce, mustStop); err != nil {
 			return started, err
@@ -187,6 +191,8 @@ func (p *Player) play(ctx context.Context, item *item, out *sender, interrupted 
 
 // playSpan sends one stretch of an item. It calls announce before it sends the first segment.
 func (p *Player) playSpan(ctx context.Context, item *item, s span, out *sender, announce func(), interrupted func() bool) error {
+	// readFragments can skip only whole segments. It stores the time at which its first segment
+	// starts in audible.position, and audible.cut then removes the audio frames outside the span.
 	audible := &audioRange{span: s}
 	segments := p.readFragments(ctx, item, s, media.Main, &audible.position)
 	if out.audioOnly {

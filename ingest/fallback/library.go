@@ -42,7 +42,8 @@ type Setting struct {
 	AddedBy  int64    `json:"addedBy,omitempty" narrow:"none"` // ID of the user who saved the setting
 }
 
-// Declaration declares which values of the setting are narrower.
+// Declaration registers the setting's "narrow" tags. They tell package streamconfig which edits
+// publish less than before, such as a consent for fewer videos.
 var Declaration = streamconfig.Declare[Setting](SettingName)
 
 // sourceID identifies the setting's videos.
@@ -52,8 +53,8 @@ func (s *Setting) sourceID() string { return s.Video + s.Playlist }
 // lapses for a video whose privacy changes, and for all if the audience grows.
 type Consent struct {
 	Videos map[string]catalog.Privacy `json:"videos"` // by UUID
-	Stream catalog.Privacy            `json:"stream"`
-	Replay catalog.Privacy            `json:"replay"`
+	Stream catalog.Privacy            `json:"stream"` // the stream's privacy at the time of the consent
+	Replay catalog.Privacy            `json:"replay"` // the same for the stream's replays
 	// Playlists lists playlists for which the consent also covers videos added later, even though
 	// those videos are not in Videos. It is set only for radio stations.
 	Playlists []string `json:"playlists,omitempty"`
@@ -111,7 +112,7 @@ func (l Library) choose(
 	isOwner := userID == stream.Channel.Account.UserID
 	hasOwnerConsent := hasConsent && isOwner
 	var hasPublic bool
-	var restricted map[string]catalog.Privacy // videos that are not public, by UUID
+	var notPublic map[string]catalog.Privacy // by UUID
 	switch {
 	case playlist == nil:
 		v, err := l.video(ctx, stream, setting.Video)
@@ -121,24 +122,24 @@ func (l Library) choose(
 		setting.Video = v.UUID
 		hasPublic = isForEveryone(v.Privacy)
 		if !hasPublic {
-			restricted = map[string]catalog.Privacy{v.UUID: v.Privacy}
+			notPublic = map[string]catalog.Privacy{v.UUID: v.Privacy}
 		}
 	case hasOwnerConsent && isStation && playlist.Account == stream.Channel.Account.ID:
 		return l.chooseWhole(ctx, stream, playlist)
 	default:
-		hasPublic, restricted, err = l.playlistPrivacy(ctx, stream, playlist, hasOwnerConsent)
+		hasPublic, notPublic, err = l.playlistPrivacy(ctx, stream, playlist, hasOwnerConsent)
 		if err != nil {
 			return Setting{}, err
 		}
 	}
 	switch {
-	case len(restricted) == 0 && !hasPublic:
+	case len(notPublic) == 0 && !hasPublic:
 		return Setting{}, ErrNothingToPlay
-	case len(restricted) == 0: // all videos are public, so no consent is needed
+	case len(notPublic) == 0: // all videos are public, so no consent is needed
 	case hasConsent && !isOwner:
 		return Setting{}, ErrNotOwner
 	case hasConsent:
-		setting.Consent = &Consent{Videos: restricted, Stream: stream.Privacy, Replay: stream.Live.ReplayPrivacy}
+		setting.Consent = &Consent{Videos: notPublic, Stream: stream.Privacy, Replay: stream.Live.ReplayPrivacy}
 	// Without consent only the public videos play, so there must be at least one.
 	case !hasPublic:
 		return Setting{}, ErrConsent
@@ -154,7 +155,7 @@ func (l Library) playlistPrivacy(
 	stream *catalog.Video,
 	playlist *playlists.Playlist,
 	listAll bool,
-) (hasPublic bool, restricted map[string]catalog.Privacy, _ error) {
+) (hasPublic bool, notPublic map[string]catalog.Privacy, _ error) {
 	const noLimit = -1
 	limit := 1
 	if listAll {
@@ -162,13 +163,14 @@ func (l Library) playlistPrivacy(
 	}
 	account := stream.Channel.Account.ID
 	public, publicErr := l.Tracks.Find(ctx, playlist.ID, account, tracks.Public, 1)
-	restricted, restrictedErr := l.Tracks.Find(ctx, playlist.ID, account, tracks.NotPublic, limit)
-	return len(public) > 0, restricted, errors.Join(publicErr, restrictedErr)
+	notPublic, notPublicErr := l.Tracks.Find(ctx, playlist.ID, account, tracks.NotPublic, limit)
+	return len(public) > 0, notPublic, errors.Join(publicErr, notPublicErr)
 }
 
 // chooseWhole records the owner's consent to a whole playlist, including its private videos and
 // videos that are added later. It also records which videos are not private now. If one of those is
-// made private later, the change counts as withdrawing the consent for that video.
+// made private later, the change counts as withdrawing the consent for that video. "Not private" is
+// wider than "public": it includes unlisted videos, for example.
 func (l Library) chooseWhole(ctx context.Context, stream *catalog.Video, playlist *playlists.Playlist) (Setting, error) {
 	if first, err := l.Tracks.Find(ctx, playlist.ID, playlist.Account, tracks.Any, 1); len(first) == 0 {
 		return Setting{}, cmp.Or(err, ErrNothingToPlay)

@@ -21,7 +21,8 @@ import (
 // and the others replace it if it has nothing playable. A plan holds the track list of each
 // program, at the same index. A show is a program that plays its tracks once and overrides the
 // music. A relay is another server's live stream, which a program plays instead of stored videos.
-// The deck holds the playing track and the history.
+// The deck holds the playing track and the history. A sourceID names a program's video or playlist,
+// and is empty if it has neither.
 
 const (
 	// checkInterval is how often the Player checks that the playing video is still scheduled and
@@ -41,7 +42,7 @@ type item struct {
 	playout.Playing
 	setting Setting
 	video   catalog.Video
-	origins []origin.Origin // of the video's recordings
+	origins []origin.Origin // identify the video's recordings, for isWithdrawn
 	pauses  []tracks.Pause
 	show    string // the Program.Show that it is a part of, if any
 }
@@ -58,8 +59,8 @@ func (p *Player) checkPrograms(ctx context.Context) error {
 		return nil // a relayed stream needs no stored videos
 	}
 	found := false
-	err = p.Library.Plan(ctx, p.Stream, func(plan func([]Program) rotation.Plan) {
-		for i, source := range plan(programs) {
+	err = p.Library.Plan(ctx, p.Stream, func(buildPlan func([]Program) rotation.Plan) {
+		for i, source := range buildPlan(programs) {
 			if source.Jingles == nil && p.hasPlayable(ctx, &programs[i], source) {
 				found = true
 				return
@@ -102,7 +103,8 @@ func (p *Player) lookUp(ctx context.Context, it *item) (err error) {
 	if it.origins, err = p.originsOf(&it.video); err != nil {
 		return err
 	}
-	// A requested track or a single video does not come from a playlist, and still has its silence.
+	// Cut the silence off the track. That is already done for a playlist's tracks, but not for a
+	// requested track or a single video.
 	silence, err := p.Library.Tracks.Silence(ctx, it.video.ID)
 	if err != nil {
 		return err
@@ -144,10 +146,10 @@ func (p *Player) playNext(ctx context.Context, out *sender) error {
 	if p.relay.Ready() {
 		return p.playRelay(ctx, &programs[0], out)
 	}
-	planErr := p.Library.Plan(ctx, p.Stream, func(plan func([]Program) rotation.Plan) {
-		err = p.playOne(ctx, out, programs, plan(programs), quickAttempts)
+	planErr := p.Library.Plan(ctx, p.Stream, func(buildPlan func([]Program) rotation.Plan) {
+		err = p.playOne(ctx, out, programs, buildPlan(programs), quickAttempts)
 		if errors.Is(err, ErrNothingToPlay) {
-			err = p.playOne(ctx, out, programs, plan(programs), maxAttempts)
+			err = p.playOne(ctx, out, programs, buildPlan(programs), maxAttempts)
 		}
 	})
 	// No video can be played, but the scheduled relay may still connect. Open the ingest session
@@ -231,6 +233,8 @@ func (p *Player) choose(programs []Program, plan rotation.Plan, failed bool) *it
 	p.isSubstitute = scheduled.sourceID() != "" && (empty || hasLostShow)
 	hasShowFinished := scheduled.Show != "" && c.Kind != rotation.Show && !empty && !failed
 	it := &item{Playing: playout.Playing{Choice: c, AfterShow: hasShowFinished}}
+	// c.Program is the index of the program on the air, or -1. c.Source is the index of the one
+	// that provides the track, which differs for a jingle.
 	if c.Program >= 0 {
 		it.Program = programs[c.Program].Name
 	}
@@ -246,11 +250,11 @@ func (p *Player) choose(programs []Program, plan rotation.Plan, failed bool) *it
 
 // interrupter returns a function that reports whether the playing item must stop. That is the case
 // when it is skipped, a relay has audio, its program is no longer listed, a show starts or its own
-// show ends, its program has overrun by maxOverrun, or the video is no longer allowed. scheduled is
-// the first program at the item's start.
-func (p *Player) interrupter(ctx context.Context, scheduled Program, it *item) func() bool {
+// show ends, its program has overrun by maxOverrun, or the video is no longer allowed. initial is
+// the program that was scheduled when the item started.
+func (p *Player) interrupter(ctx context.Context, initial Program, it *item) func() bool {
 	checkedAt := time.Now()
-	lastScheduledAt := checkedAt // when that program was last seen to be the scheduled one
+	lastScheduledAt := checkedAt // when the initial program, or the item's own, was last the scheduled one
 	return func() bool {
 		if time.Since(checkedAt) < checkInterval {
 			return false
@@ -263,18 +267,19 @@ func (p *Player) interrupter(ctx context.Context, scheduled Program, it *item) f
 		if p.deck.Skipped() {
 			return true
 		}
-		first := &programs[0]
-		p.tune(ctx, first)
+		current := &programs[0]
+		p.tune(ctx, current)
 		if p.relay.Ready() {
 			return true
 		}
-		if first.sourceID() == scheduled.sourceID() || first.sourceID() == it.setting.sourceID() {
+		if current.sourceID() == initial.sourceID() || current.sourceID() == it.setting.sourceID() {
 			lastScheduledAt = checkedAt
 		}
 		// Music continues while a show's relay connects, and if the show has nothing else.
 		isConnecting := p.relay != nil && p.relay.Err() == nil
-		showStarts := first.Show != "" && first.sourceID() != "" && !isConnecting
-		showChanges := first.Show != scheduled.Show && (showStarts || it.Choice.Kind == rotation.Show)
+		canShowStart := current.Show != "" && current.sourceID() != "" && !isConnecting
+		isPartOfShow := it.Choice.Kind == rotation.Show
+		showChanges := current.Show != initial.Show && (canShowStart || isPartOfShow)
 		if showChanges || checkedAt.Sub(lastScheduledAt) >= maxOverrun {
 			return true
 		}

@@ -69,6 +69,8 @@ func (p *Player) playRelay(ctx context.Context, program *Program, out *sender) e
 	}
 	var last playout.Frame // its Codec is nil until the first frame
 	titleStart, lastFrameAt := out.end, time.Now()
+	// endTitle tells the deck, which tracks what is playing, how long the current title has played.
+	// out.end is the end time of the media sent so far.
 	endTitle := func() {
 		if last.Codec != nil {
 			const interrupted = false
@@ -117,7 +119,7 @@ func (p *Player) playRelay(ctx context.Context, program *Program, out *sender) e
 	return out.err
 }
 
-// forward sends a relayed frame at once, because its origin sets the pace.
+// forward sends a relayed frame at once, because the other server sets the pace.
 func (s *sender) forward(f playout.Frame, newCodec bool) error {
 	h, ok := mpegaudio.ParseHeader(f.Data)
 	if !ok {
@@ -131,8 +133,9 @@ func (s *sender) forward(f playout.Frame, newCodec bool) error {
 	}
 	dts := ticks(s.end, t.timescale)
 	s.end = media.TicksToDuration(dts+int64(h.Samples), t.timescale)
-	// The origin may send faster than real time. Move the session's clock along, so that the track
-	// after the relay does not wait for the clock to catch up.
+	// The other server may send faster than real time. s.startTime plus s.end is when the media
+	// sent so far is due to end. If that is in the future, move it to now, so that the track after
+	// the relay does not wait.
 	if ahead := time.Until(s.startTime.Add(s.end)); ahead > 0 {
 		s.startTime = s.startTime.Add(-ahead)
 	}

@@ -37,7 +37,7 @@ type sender struct {
 	show      string      // ID of the radio show that the next media belongs to, or "" for music
 
 	session   ingest.Session // nil until there is something to send
-	inShow    string         // the show for which the session was opened
+	inShow    string         // the value of show when the session was opened; see connect
 	err       error          // why the session has ended
 	startTime time.Time      // when time 0 of the session is due
 	end       time.Duration  // end time of the media sent so far

@@ -14,8 +14,9 @@ import (
 	"shoal/internal/media/mpegaudio"
 )
 
-// withoutSilence narrows a track's range to the part that has sound, if there is one, and takes
-// the pauses off its length. The duration is that of the whole video.
+// withoutSilence narrows a track's range to the part that has sound, if there is one, and takes the
+// pauses off its length. The duration is that of the whole video. A t.Stop of 0 means the video's
+// end.
 func withoutSilence(t rotation.Track, duration time.Duration, silence tracks.Silence) rotation.Track {
 	start := max(t.Start, silence.Leading)
 	stop := min(cmp.Or(t.Stop, duration), duration-silence.Trailing)
@@ -27,8 +28,10 @@ func withoutSilence(t rotation.Track, duration time.Duration, silence tracks.Sil
 		t.Stop = stop
 	}
 	t.Length = 0
-	for _, s := range spansOf(t, silence.Pauses, 0) {
-		t.Length += min(cmp.Or(s.stop, stop), stop) - s.start
+	const nothingPlayed = 0
+	for _, s := range spansOf(t, silence.Pauses, nothingPlayed) {
+		spanStop := min(cmp.Or(s.stop, stop), stop) // s.stop is 0 for the video's end
+		t.Length += spanStop - s.start
 	}
 	return t
 }
@@ -71,7 +74,8 @@ type audioRange struct {
 	splice   mpegaudio.Splice
 }
 
-// cut removes the frames outside the range from a segment, and the chunks that become empty.
+// cut removes the frames outside the range from a segment, and the chunks that become empty. audio
+// holds the tracks to cut, by ID.
 func (r *audioRange) cut(parts fmp4.Parts, audio map[int]track) {
 	for _, part := range parts {
 		kept := part.Tracks[:0]

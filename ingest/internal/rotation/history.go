@@ -31,18 +31,18 @@ type History struct {
 
 // Cursor is the last track that was chosen from a list.
 type Cursor struct {
-	List  string
+	List  string // the ID of the list's Source
 	Video int64
-	Index int
-	Round uint32 // the turn after which the shuffle's round began
-	Count uint64 // shuffled tracks
+	Index int    // of Video in the list
+	Round uint32 // the last turn before the current shuffled pass through the list
+	Count uint64 // how many tracks the shuffle has picked; seeds the next pick
 }
 
 // Airing is the progress of the most recent show. A show is a scheduled playlist that plays its
 // tracks once.
 type Airing struct {
 	ID     string
-	Turn   uint32 // before its first track
+	Turn   uint32 // the last turn before the show's first track
 	Cursor Cursor
 	Began  time.Time // when the cursor's track started; zero once it has ended
 }
@@ -95,7 +95,8 @@ func (h *History) Dequeue(video int64) {
 // the next turn, moves the cursor of its list, and updates the show's progress or the queue.
 func (h *History) advance(c Choice) {
 	h.SetTurns(map[int64]uint32{c.Video: h.Turn + 1})
-	// Save the position in the track's list. Requests and unshuffled shows have no such list.
+	// Save the position in the track's list, whose ID is c.source. That ID is empty for a request,
+	// and for an unshuffled show, whose position is in its Airing.
 	if c.source != "" {
 		others := slices.DeleteFunc(slices.Clone(h.Cursors), func(old Cursor) bool { return old.List == c.source })
 		h.Cursors = prepend(c.cursor, others, maxCursors)
@@ -149,14 +150,14 @@ func (h *History) TurnsAfter(after uint32) map[int64]uint32 {
 
 // turnReader remembers the last page that it has looked up.
 type turnReader struct {
-	turns turns
-	next  int64 // the page's number plus one, so that 0 means no page
-	page  *[pageSize]uint32
+	turns   turns
+	pageKey int64 // the page's number plus one, so that 0 means no page
+	page    *[pageSize]uint32
 }
 
 func (r *turnReader) of(video int64) uint32 {
-	if n := video / pageSize; n+1 != r.next {
-		r.next, r.page = n+1, r.turns[n]
+	if n := video / pageSize; n+1 != r.pageKey {
+		r.pageKey, r.page = n+1, r.turns[n]
 	}
 	if r.page == nil {
 		return 0

@@ -73,10 +73,10 @@ func (l *List) moveTo(c Cursor, i int) Cursor {
 // the list, and a turn is the sequence number under which a track was last played.
 type remainder struct {
 	count int
-	// rested is the midpoint of the turns in which the tracks were last played. Tracks that were
-	// played after it get a penalty, so that the end of one round does not return at the start of
-	// the next.
-	rested uint32
+	// recentAfter is the turn after which a track counts as recently played. It lies halfway
+	// between the oldest turn of the remaining tracks and the newest turn of the whole list. Recent
+	// tracks get a penalty, so that the end of one round does not return at the start of the next.
+	recentAfter uint32
 	// majority is an artist who has most of the tracks, and so needs every second turn, or 0.
 	majority uint32
 }
@@ -94,7 +94,7 @@ func (l *List) remainder(h *History, round uint32) (r remainder) {
 			}
 		}
 	}
-	r.rested = uint32((uint64(oldest) + uint64(newest)) / 2)
+	r.recentAfter = uint32((uint64(oldest) + uint64(newest)) / 2)
 	// With this many tracks left, no artist can have more than half of them.
 	if r.count >= 2*l.maxPerArtist {
 		return r
@@ -156,7 +156,8 @@ func (l *List) pick(h *History, round uint32, r *remainder, random *rand.Rand) (
 // played recently, and if its artist played recently. The weights make each rule outweigh all later
 // rules together.
 func (r *remainder) penalty(h *History, artist, turn uint32) (p int) {
-	// distance is the number of tracks since the artist last played, or -1 if that was not recent.
+	// distance is the number of tracks since the artist last played, or -1 if the artist is unknown
+	// (0) or is not among the last artistDistance tracks.
 	distance := -1
 	if artist != 0 {
 		distance = slices.Index(h.Artists, artist)
@@ -167,7 +168,7 @@ func (r *remainder) penalty(h *History, artist, turn uint32) (p int) {
 	if r.majority != 0 && artist != r.majority {
 		p += 4 * artistDistance
 	}
-	if turn > r.rested {
+	if turn > r.recentAfter {
 		p += 2 * artistDistance
 	}
 	if distance >= 0 {

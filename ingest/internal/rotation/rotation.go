@@ -69,9 +69,10 @@ type Choice struct {
 	// Offset is how much of the track's start is left out, because a show resumes.
 	Offset time.Duration
 
-	source string
+	// What the History stores once the track has been chosen.
+	source string // ID of the Source that cursor belongs to, or "" if no cursor is stored
 	cursor Cursor
-	airing Airing
+	airing Airing // the show's progress, if Kind is Show
 }
 
 // Next returns the track to start at now, if there is any. A show comes first, then a requested
@@ -124,6 +125,7 @@ func (j *Jingles) due(h *History, now time.Time) bool {
 // have been without it, so that it still ends on time.
 func nextInShow(s *Source, h *History, now time.Time) (c Choice, ok bool) {
 	list, a := s.List(), h.Airing
+	// If the History has another airing, this one is just starting.
 	if a.ID != s.Show {
 		a = Airing{ID: s.Show, Turn: h.Turn}
 	}
@@ -138,8 +140,9 @@ func nextInShow(s *Source, h *History, now time.Time) (c Choice, ok bool) {
 		return c, ok
 	}
 	i := list.after(a.Cursor)
-	// If the previous track has not finished, it was interrupted. Go back to it, and skip the time
-	// that has passed since it began, which may cover further tracks.
+	// a.Began is cleared when a track finishes, so if it is set, the previous track was
+	// interrupted. Go back to that track, and skip the time that has passed since it began, which
+	// may cover further tracks.
 	if !a.Began.IsZero() && i > 0 && list.tracks[i-1].Video == a.Cursor.Video {
 		elapsed := max(now.Sub(a.Began), 0)
 		i, c.Offset = list.seek(i-1, elapsed)
