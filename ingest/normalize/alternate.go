@@ -30,8 +30,8 @@ type alternateTrack struct {
 
 // handleAlternate handles a packet of an additional video track, and ignores additional audio
 // tracks. Such a packet can never end the session or change the clock of the primary tracks.
-// correction is the drift correction in milliseconds (see audioClock), and is subtracted from the
-// packet's timestamp.
+// correction, in milliseconds, is subtracted from the packet's timestamp. It is the amount by which
+// audioClock moves the primary tracks to make up for audio drift.
 func (n *Normalizer) handleAlternate(p ingest.Packet, correction int64) {
 	sink, ok := n.sink.(AlternateSink)
 	if !ok || p.Kind != media.Video {
@@ -41,7 +41,8 @@ func (n *Normalizer) handleAlternate(p ingest.Packet, correction int64) {
 	if slot < 0 {
 		return
 	}
-	// The track IDs of alternates follow those of the primary video and audio tracks.
+	// p.Track is the encoder's number for the track, and id is the one that the sink sees. The IDs
+	// of alternates follow those of the primary video and audio tracks.
 	alt, id := &n.alternates[slot], AudioTrack+1+uint32(slot)
 	if p.End {
 		*alt = alternateTrack{}
@@ -65,8 +66,9 @@ func (n *Normalizer) handleAlternate(p ingest.Packet, correction int64) {
 	millis -= correction
 	alt.estimator.add(millis - alt.time)
 	alt.time = millis
+	clampedOffset := min(max(int64(offset), -maxOffsetMillis), maxOffsetMillis)
 	sink.Alternate(alt.track, media.Unit{
-		Track: id, DTS: millis * ticksPerMilli, PTS: (millis + min(max(int64(offset), -maxOffsetMillis), maxOffsetMillis)) * ticksPerMilli,
+		Track: id, DTS: millis * ticksPerMilli, PTS: (millis + clampedOffset) * ticksPerMilli,
 		Duration: alt.estimator.predict(alt.track.FrameRate, n.announced.FrameRate),
 		Key:      access.Key, Recovery: access.Recovery, Payload: access.Payload, Arrival: p.Arrival,
 	})

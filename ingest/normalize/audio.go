@@ -36,12 +36,12 @@ type audioTrack struct {
 
 	// Per-run state. Times are in ticks of the run's audio timescale.
 	started    bool
-	startsRun  bool     // the run's origin is the time of its first audio frame
+	startsRun  bool     // the run's time 0 (run.origin) is the time of its first audio frame
 	end        int64    // where the next frame starts
 	frameTicks int64    // duration of a frame
 	inSilence  bool     // the last unit was inserted silence
 	lastTime   int64    // time of the last frame on the encoder's clock, in milliseconds
-	undecided  []sample // frames that wait for later ones; see emitAudio
+	undecided  []sample // frames that wait for later ones to tell a gap or overlap from jitter
 
 	// Per-session state.
 	arrival            time.Time // arrival time of the last frame
@@ -75,7 +75,8 @@ func (n *Normalizer) handleAudio(s sample) error {
 	a := &n.audio
 	// Drop audio that conversion has delayed too much. It is on the video clock, so waiting for it
 	// would stall viewers, and holdAudio would wrongly shift it.
-	if n.video.started && min(s.delay.Milliseconds(), n.video.time-s.time) > maxConversionDelayMillis {
+	delayMillis, behindVideoMillis := s.delay.Milliseconds(), n.video.time-s.time
+	if n.video.started && min(delayMillis, behindVideoMillis) > maxConversionDelayMillis {
 		n.drop(media.Audio, DropCovered)
 		return nil
 	}
@@ -126,7 +127,8 @@ const (
 	audioDiscontinuous                   // discontinuity, with no video to compare with
 )
 
-// timestampOffset returns how many milliseconds later than expected a frame's timestamp is.
+// timestampOffset returns how many milliseconds later than expected a frame's timestamp is. A frame
+// is expected where the run's audio ends, including the undecided frames.
 func (n *Normalizer) timestampOffset(s *sample) int64 {
 	return s.time - n.run.origin - n.audio.receivedEnd()*1000/int64(n.run.audioRate)
 }
@@ -135,13 +137,14 @@ func (n *Normalizer) timestampOffset(s *sample) int64 {
 // video, its clock is the reference, and classifyAudio never returns audioDiscontinuous.
 func (n *Normalizer) classifyAudio(s *sample) audioClass {
 	a, v := &n.audio, &n.video
-	// aheadMillis is positive for a gap before the frame, and negative for an overlap. Below
-	// minAheadMillis, the timestamp has jumped back.
+	// aheadMillis is positive for a gap before the frame, and negative for an overlap. It has two
+	// lower limits: below overlapLimitMillis the frame overlaps earlier audio, and below the lower
+	// jumpBackLimitMillis its timestamp has jumped back.
 	aheadMillis := n.timestampOffset(s)
-	minAheadMillis := int64(-jumpThresholdMillis)
+	jumpBackLimitMillis := int64(-jumpThresholdMillis)
 	if a.inSilence || !a.started {
 		// Audio may resume this far back into silence or an empty track.
-		minAheadMillis = -maxTrackSkewMillis
+		jumpBackLimitMillis = -maxTrackSkewMillis
 	}
 	// A frame that is earlier than this limit overlaps the audio before it. Real audio is allowed
 	// some jitter, but inserted silence may be overlapped by only half a frame.
@@ -153,7 +156,7 @@ func (n *Normalizer) classifyAudio(s *sample) audioClass {
 		return audioNext // regardless of video, which may have stopped
 	}
 	jumpedForward := aheadMillis > jumpThresholdMillis
-	jumpedBack := aheadMillis < minAheadMillis
+	jumpedBack := aheadMillis < jumpBackLimitMillis
 	if v.started && n.isOffVideoClock(s, jumpedForward, jumpedBack) {
 		return audioOffClock
 	}

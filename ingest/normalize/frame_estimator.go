@@ -80,24 +80,26 @@ func (e *frameEstimator) predict(declared ...float64) int64 {
 }
 
 // safeDuration returns the duration of a frame for a predicted interval, both in ticks. A frame is
-// written before the next one arrives, and cannot be shortened later. If the frame rate is variable,
-// so that the next frame may come much earlier, the duration is therefore that of the highest rate.
+// written before the next one arrives, and cannot be shortened later. If the next frame may come
+// more than maxOvershootMillis earlier than predicted, the duration is therefore the shortest
+// possible interval, but at least 1/60 s. declared holds the declared frame rates.
 func (e *frameEstimator) safeDuration(interval int64, declared ...float64) int64 {
-	shortest := interval
+	minTicks := interval
 	if e.shortest > 0 {
-		shortest = min(shortest, e.shortest*ticksPerMilli)
+		minTicks = min(minTicks, e.shortest*ticksPerMilli)
 	}
-	// Many cameras declare more than they send, so a long measurement that fits a sample overrules
-	// them.
+	// A declared rate also shows how soon the next frame may come. But many cameras declare more
+	// than they send, so the rates are ignored once steadyIntervals have been measured, unless the
+	// interval exceeds the longest MP4 sample that the segmenter can write (maxSampleTicks).
 	if interval > maxSampleTicks || e.count < steadyIntervals {
 		for _, rate := range declared {
 			if rate >= minFrameRate && rate <= maxFrameRate {
-				shortest = min(shortest, int64(videoTimescale/rate))
+				minTicks = min(minTicks, int64(videoTimescale/rate))
 			}
 		}
 	}
-	if interval-shortest <= maxOvershootMillis*ticksPerMilli {
+	if interval-minTicks <= maxOvershootMillis*ticksPerMilli {
 		return interval
 	}
-	return max(shortest, videoTimescale/60)
+	return max(minTicks, videoTimescale/60)
 }

@@ -8,8 +8,9 @@ import (
 	"shoal/internal/media"
 )
 
-// maxJitterMillis is the largest deviation of an audio timestamp that may be jitter. Anything larger
-// is a gap or an overlap at once, because admit has already corrected the timestamps of a stall.
+// maxJitterMillis is the largest deviation of an audio timestamp that may be jitter. Anything
+// larger is a gap or an overlap, without waiting for later frames. It is not an encoder's stall,
+// because Normalizer.admit has already corrected those timestamps.
 const maxJitterMillis = 200
 
 // emitAudio handles a frame that continues the track. Browsers play audio frames back to back
@@ -23,7 +24,8 @@ func (n *Normalizer) emitAudio(s *sample) error {
 	a := &n.audio
 	a.arrival = s.arrival
 	a.undecided = append(a.undecided, *s)
-	return n.emitDecided(false)
+	const isFinal = false
+	return n.emitDecided(isFinal)
 }
 
 // Drain emits the frames that wait for later ones. Call it or Flush after the last packet.
@@ -31,7 +33,8 @@ func (n *Normalizer) Drain() error {
 	if err := n.releaseAll(); err != nil {
 		return err
 	}
-	return n.emitDecided(true)
+	const isFinal = true
+	return n.emitDecided(isFinal)
 }
 
 // emitDecided emits or drops the undecided frames, up to the first one that must wait. If final is
@@ -63,7 +66,10 @@ const (
 	timingOverlap
 )
 
-// timingOf returns the timing of the first of the given frames.
+// timingOf returns the timing of the first of the given frames. It compares the frame's lead (its
+// timestamp minus its position in the output) with a.clock.mean, the usual lead of recent frames. A
+// gap raises the lead and an overlap lowers it. A "step" is a change that neither jitter nor drift
+// explains.
 func (n *Normalizer) timingOf(frames []sample, final bool) audioTiming {
 	a := &n.audio
 	lead, duration := n.lead(&frames[0]), n.audioMillis(a.duration(&frames[0]))
@@ -75,12 +81,13 @@ func (n *Normalizer) timingOf(frames []sample, final bool) audioTiming {
 	case !a.clock.isStep(lead, duration):
 		return timingContiguous
 	}
-	// The first frame's lead (see audioClock) has changed abruptly. That is a gap or an overlap
-	// only if the later frames keep the new lead.
+	// The first frame's lead has made a step. That is a gap or an overlap only if the later frames
+	// keep the new lead. Each of them would be appended after the earlier ones, whose duration is
+	// elapsed.
 	elapsed := duration
 	for i := 1; i < len(frames); i++ {
-		later := n.lead(&frames[i]) - elapsed
-		if !a.clock.confirms(lead, later) {
+		laterLead := n.lead(&frames[i]) - elapsed
+		if !a.clock.confirms(lead, laterLead) {
 			return timingContiguous
 		}
 		elapsed += n.audioMillis(a.duration(&frames[i]))
@@ -123,7 +130,8 @@ func (n *Normalizer) appendInSync(s *sample) error {
 	if !a.clock.isBehind(n.audioMillis(max(a.duration(s), a.frameTicks))) {
 		return n.appendAudio(s)
 	}
-	if a.clock.syncError() < 0 {
+	// clock.shift tells the clock how a dropped or inserted frame changes the lead of later frames.
+	if playsTooLate := a.clock.syncError() < 0; playsTooLate {
 		a.clock.shift(n.audioMillis(a.duration(s)))
 		n.drop(media.Audio, DropCovered)
 		return nil
@@ -151,7 +159,8 @@ func (n *Normalizer) appendAudio(s *sample) error {
 	return n.repeatIfVideoPaused(s)
 }
 
-// lead returns the lead (see audioClock) that a frame has if it is appended now.
+// lead returns a frame's timestamp, before drift correction, minus the position that it gets if it
+// is appended now. Both are in milliseconds since the start of the run.
 func (n *Normalizer) lead(s *sample) float64 {
 	return float64(s.time+s.correction-n.run.origin) - n.audioMillis(n.audio.end)
 }

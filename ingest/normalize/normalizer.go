@@ -57,13 +57,13 @@ type Normalizer struct {
 	video      videoTrack
 	audio      audioTrack
 	run        run
-	startQueue queue // samples received before the first run
-	stall      stallBuffer
-	wait       audioWait
+	startQueue queue       // samples received before the first run
+	stall      stallBuffer // frames that wait while audio is late
+	wait       audioWait   // how long they may wait
 	stats      Stats
 	framer     codec.H264Framer
 	framer265  codec.H265Framer
-	fill       videoFill
+	fill       videoFill // repeats the last frame while video pauses
 
 	alternates [MaxAlternates]alternateTrack
 
@@ -85,7 +85,7 @@ type sample struct {
 	arrival  time.Time
 	delay    time.Duration // latency that audio conversion has added
 
-	correction int64 // the audioClock.correction that was subtracted from time
+	correction int64 // milliseconds that were subtracted from time to make up for audio drift
 	filler     bool  // inserted silence
 }
 
@@ -127,7 +127,8 @@ func (n *Normalizer) Packet(p ingest.Packet) error {
 // Transcoded is like Packet, for an additional video track that was made from the normalizer's own
 // output. Its timestamps are already corrected for drift.
 func (n *Normalizer) Transcoded(p ingest.Packet) error {
-	n.handleAlternate(p, 0)
+	const noCorrection = 0
+	n.handleAlternate(p, noCorrection)
 	return nil
 }
 
@@ -243,6 +244,6 @@ func (n *Normalizer) dispatch(s sample) error {
 	if s.kind == media.Video {
 		return n.handleVideo(s)
 	}
-	s.time += n.audio.shift
+	s.time += n.audio.shift // onto the video's clock, if the encoder's two clocks have diverged
 	return n.handleAudio(s)
 }

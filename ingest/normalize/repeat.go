@@ -41,27 +41,28 @@ type videoFill struct {
 	stillAt  time.Time // when still was last sent
 
 	realArrival time.Time     // arrival of the last real frame
-	overdue     time.Duration // how much later that frame arrived than the promptest one of the run
+	overdue     time.Duration // its network delay, relative to the promptest frame; read by endsPause
 
 	// In milliseconds on the encoder's clock.
 	realTime     int64 // decode time of the last real frame
-	lag          int64 // how far audio was ahead when that frame arrived
-	overdueUntil int64 // video is missing up to this time; valid while pausing
+	lag          int64 // how far audio was ahead of that frame, so that this lead is not taken for a pause
+	missingUntil int64 // video is missing up to this time; valid while pausing
 
-	pausing      bool      // video is overdue while audio continues
+	pausing      bool      // video is missing while audio continues
 	repeated     bool      // frames were inserted since the last real one
 	sparse       bool      // the last real frame ended a filled pause, so another pause is likely
-	arrivedLate  bool      // real frames have since arrived for the overdue time
+	arrivedLate  bool      // real frames have since arrived for the time before missingUntil
 	backoffUntil time.Time // no frames are repeated before this; see burstBackoff
 
 	// In ticks on the run's clock.
-	reorderDelay    int64 // smallest composition offset of a keyframe
+	reorderDelay    int64 // smallest PTS minus DTS of a keyframe, which is the delay that B-frames need
 	hasReorderDelay bool  // reorderDelay is known
 	lastPTS         int64 // highest presentation time so far
 	minPTS          int64 // earliest PTS allowed for real frames; 0 if nothing was inserted
 }
 
-// replacedByRepeats reports whether repeated frames have taken the place of a real frame.
+// replacedByRepeats reports whether repeated frames have taken the place of a real frame. Repeats
+// advance n.video.time but not fill.realTime, so they cover the time between the two.
 func (n *Normalizer) replacedByRepeats(s *sample) bool {
 	return n.fill.minPTS > 0 && s.time >= n.fill.realTime && s.time <= n.video.time
 }
@@ -90,6 +91,7 @@ func (n *Normalizer) observeVideo(s *sample, dts, pts int64) int64 {
 	// A contiguous frame closely follows the previous real frame.
 	contiguous := s.time-fill.realTime <= jumpThresholdMillis
 	fill.detectLateVideo(s, contiguous)
+	// fill.overdue grows when a frame takes longer to arrive than its timestamp has advanced.
 	if !fill.realArrival.IsZero() {
 		interval := time.Duration(s.time-fill.realTime) * time.Millisecond
 		fill.overdue = max(0, fill.overdue+s.arrival.Sub(fill.realArrival)-interval)
@@ -138,7 +140,7 @@ func (n *Normalizer) fitPresentationTime(s *sample, dts, pts int64) int64 {
 // assumed to be a pause, the video was only late. Once it has caught up, repetition is suspended
 // for burstBackoff.
 func (fill *videoFill) detectLateVideo(s *sample, contiguous bool) {
-	if fill.pausing && contiguous && s.time < fill.overdueUntil {
+	if fill.pausing && contiguous && s.time < fill.missingUntil {
 		fill.arrivedLate = true
 		return
 	}
@@ -155,22 +157,23 @@ func (n *Normalizer) repeatIfVideoPaused(s *sample) error {
 		return nil
 	}
 	expectedVideoTime := s.time - fill.lag
-	// Video counts as paused once it is jumpThresholdMillis overdue. That wait is skipped while
-	// frames are already being repeated, or if the last real frame ended a pause.
-	overdueMillis := expectedVideoTime - fill.realTime - v.duration/ticksPerMilli
-	isPaused := overdueMillis > jumpThresholdMillis || fill.repeated || fill.sparse
+	// Video counts as paused once more than jumpThresholdMillis of it is missing. That wait is
+	// skipped while frames are already being repeated, or if the last real frame ended a pause.
+	missingMillis := expectedVideoTime - fill.realTime - v.duration/ticksPerMilli
+	isPaused := missingMillis > jumpThresholdMillis || fill.repeated || fill.sparse
 	if !isPaused {
 		return nil
 	}
-	// Repeats could harm the B-frames that are still to come, so they begin as late as possible.
+	// With B-frames, the frames received so far may already cover this time with their presentation
+	// times. Repeats could harm the B-frames that are still to come, so they do not begin yet.
 	if !fill.repeated && n.isReorderedPause(expectedVideoTime) {
 		return nil
 	}
-	fill.pausing, fill.overdueUntil = true, expectedVideoTime-repeatMarginMillis
+	fill.pausing, fill.missingUntil = true, expectedVideoTime-repeatMarginMillis
 	if s.arrival.Before(fill.backoffUntil) {
 		return nil
 	}
-	return n.repeatUntil(fill.overdueUntil, v.repeatDuration(), fill.reorderDelay, s.arrival)
+	return n.repeatUntil(fill.missingUntil, v.repeatDuration(), fill.reorderDelay, s.arrival)
 }
 
 func (v *videoTrack) repeatDuration() int64 {
@@ -206,6 +209,7 @@ func (n *Normalizer) repeatUntil(until, duration, delay int64, arrival time.Time
 		if fill.still != nil && fill.repeated && arrival.Sub(fill.stillAt) >= stillInterval {
 			u.Payload, u.Key, fill.stillAt = fill.still, true, arrival
 		}
+		// Advance the track as for a real frame.
 		v.sampleLag = v.sampleLagAt(dts)
 		v.dts, v.time = dts, n.run.origin+dts/ticksPerMilli
 		v.interval, v.duration = duration, duration

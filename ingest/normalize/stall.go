@@ -15,8 +15,8 @@ import (
 // perhaps with timestamps that are too late; see catchUp.
 
 const (
-	// maxVideoBurst is how much video may wait within a shorter audioWait. After a stall of both
-	// tracks, the video's backlog can arrive before the audio's.
+	// maxVideoBurst is how much video, in media time, may wait even if audioWait.limit is shorter.
+	// After a stall of both tracks, the video's backlog can arrive before the audio's.
 	maxVideoBurst = 3 * time.Second
 	// firstAudioWait is the wait at the start of a run, whose audio may never come.
 	firstAudioWait = time.Second
@@ -39,8 +39,9 @@ type stallBuffer struct {
 	audioArrival time.Time // the same for audio frames
 }
 
-// isStale reports whether a frame has waited noticeably. A wait that never ends, because the audio
-// always lags, is part of the source's latency instead.
+// isStale reports whether a frame has waited noticeably. It is false for a frame that arrived more
+// than maxAudioWait after the buffer was last empty. The audio then always lags, and the wait is
+// part of the source's latency.
 func (b *stallBuffer) isStale(s *sample) bool {
 	return b.now.Sub(s.arrival) > staleAge && s.arrival.Sub(b.since) <= maxAudioWait
 }
@@ -110,14 +111,18 @@ func (n *Normalizer) mayStartBacklog(s *sample) bool {
 	if !n.isAudioFlowing() || !a.started || s.codec != n.run.audio {
 		return false
 	}
-	late := n.timestampOffset(s) + a.shift
+	// lateMillis is how far the timestamp is past the end of the audio so far. a.shift puts it on
+	// the video's clock, as dispatch does later.
+	lateMillis := n.timestampOffset(s) + a.shift
 	switch {
-	case late >= longJumpMillis:
-		return late <= maxStallMillis
+	case lateMillis >= longJumpMillis:
+		return lateMillis <= maxStallMillis
 	// A smaller delay counts only if the audio clock can tell it from jitter now.
-	case late <= 0, a.clock.isWarmingUp(), len(a.undecided) > 0:
+	case lateMillis <= 0, a.clock.isWarmingUp(), len(a.undecided) > 0:
 		return false
 	}
+	// isStep reports a change of the frame's lead (timestamp minus position in the output) that
+	// neither jitter nor drift explains.
 	return a.clock.isStep(n.lead(s)+float64(a.shift), n.audioMillis(a.duration(s)))
 }
 
@@ -126,13 +131,14 @@ func (n *Normalizer) awaitsAudio(s *sample) bool {
 	if !n.isAudioFlowing() {
 		return false
 	}
+	// silenceEnd is how far the audio must reach for this frame to cause no silence.
 	missing := n.silenceEnd(s.time) - n.audio.receivedEnd()
 	return missing > 0 && n.audioMillis(missing) <= maxStallMillis
 }
 
-// keepsWaiting reports whether the oldest waiting video frame must wait longer. Audio that is still
-// catching up prolongs the wait. It is also limited in media time, because a source may send faster
-// than in real time.
+// keepsWaiting reports whether the oldest waiting video frame must wait longer. The wait is limited
+// in real time, and each audio frame that arrives restarts it. The span of waiting video is limited
+// too, because a source may send faster than in real time.
 func (n *Normalizer) keepsWaiting(s *sample, now time.Time) bool {
 	limit, maxSpan := n.wait.limit(), max(n.wait.limit(), maxVideoBurst)
 	if !n.audio.started {

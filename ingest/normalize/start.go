@@ -10,6 +10,7 @@ import (
 // access point, or at the first audio frame if there is no video. The start is delayed until all
 // expected tracks have codec parameters, but by no more than trackWait after the first packet.
 func (n *Normalizer) handleBeforeStart(s sample) error {
+	// Drop video until a frame can start the run. first returns -1 while no video is queued.
 	if s.kind == media.Video && n.startQueue.first(media.Video) < 0 && !n.mayStart(&s) {
 		n.drop(media.Video, DropNoKey)
 		return nil
@@ -19,9 +20,9 @@ func (n *Normalizer) handleBeforeStart(s sample) error {
 	if !full {
 		n.enqueue(&n.startQueue, s)
 	}
-	timedOut := full || s.arrival.Sub(n.firstArrival) >= trackWait
-	index := n.startIndex(timedOut, s.arrival)
-	if index >= 0 && (timedOut || n.hasAllParameters()) {
+	isWaitOver := full || s.arrival.Sub(n.firstArrival) >= trackWait
+	index := n.startIndex(isWaitOver, s.arrival)
+	if index >= 0 && (isWaitOver || n.hasAllParameters()) {
 		if err := n.startFirstRun(n.startQueue.remove(index)); err != nil {
 			return err
 		}
@@ -54,15 +55,17 @@ func (n *Normalizer) startFirstRun(s sample) error {
 	}
 }
 
-// startIndex returns the index of the queued sample at which the run could start now, or -1.
-func (n *Normalizer) startIndex(timedOut bool, now time.Time) int {
+// startIndex returns the index of the queued sample at which the run could start now, or -1. If
+// isWaitOver is set, it no longer waits for expected video, unless that video has arrived and only
+// lacks a keyframe.
+func (n *Normalizer) startIndex(isWaitOver bool, now time.Time) int {
 	if v := n.startQueue.first(media.Video); v >= 0 {
 		return v
 	}
 	waitStart := n.video.awaitingKeySince
 	awaitingKey := !waitStart.IsZero() && now.Sub(waitStart) < keyframeWait
 	expectsVideo := n.video.codec != nil || n.announced.Video
-	if awaitingKey || (expectsVideo && !timedOut) {
+	if awaitingKey || (expectsVideo && !isWaitOver) {
 		return -1
 	}
 	return n.startQueue.first(media.Audio)

@@ -35,7 +35,8 @@ type videoTrack struct {
 	started bool
 	time    int64 // highest decode time so far, in milliseconds on the encoder's clock
 	dts     int64 // decode time of the last unit
-	// sampleLag is how far the segmenter's samples are behind, in ticks; see maxSampleTicks.
+	// sampleLag is how far the segmenter's MP4 samples have fallen behind the frames, in ticks. It
+	// grows when frames are further apart than a sample can last (maxSampleTicks).
 	sampleLag int64
 
 	// Per-session state.
@@ -89,7 +90,9 @@ func (n *Normalizer) mayStart(s *sample) bool {
 	return false
 }
 
-// handleVideo handles a video frame while a run is open.
+// handleVideo handles a video frame while a run is open. Before it emits the frame, it fills a
+// pause with repeated frames (resumeVideo), starts a new run at a jump, and fills missing audio
+// with silence.
 func (n *Normalizer) handleVideo(s sample) error {
 	v := &n.video
 	if err := n.restartOnCodecChange(&s); err != nil {
@@ -101,14 +104,15 @@ func (n *Normalizer) handleVideo(s sample) error {
 		n.drop(media.Video, DropParameters)
 		return nil
 	}
-	// RTMP is reliable, so decoding can continue across a timestamp jump. The new run then starts
-	// at any frame, and viewers need not wait up to 10 s for a keyframe.
+	// A run's video normally starts at a random access point. But if no frame was dropped
+	// (v.intact), decoding can continue across a timestamp jump. The new run then starts at any
+	// frame, and viewers need not wait up to 10 s for a keyframe.
 	if !v.started && !v.intact && !n.mayStart(&s) {
 		n.drop(media.Video, DropNoKey)
 		return nil
 	}
 	// Record the interval even if it looks like a jump, because such intervals are normal for a
-	// stream at 1 fps.
+	// stream at 1 fps. Skip it if v.time comes from a frame that was repeated to fill a pause.
 	if v.started && !n.fill.repeated && !n.replacedByRepeats(&s) {
 		v.estimator.add(s.time - v.time)
 	}
@@ -171,10 +175,13 @@ func (n *Normalizer) videoJump(s *sample) string {
 	}
 	// gapMillis is how much later than expected the timestamp is.
 	gapMillis := s.time - v.time - v.interval/ticksPerMilli
-	hasAudioContinued := a.started && s.time-a.lastTime <= jumpThresholdMillis && a.lastTime-v.time > jumpThresholdMillis
+	audioReachesFrame := s.time-a.lastTime <= jumpThresholdMillis
+	audioPassedLastVideo := a.lastTime-v.time > jumpThresholdMillis
+	hasAudioContinued := a.started && audioReachesFrame && audioPassedLastVideo
 	switch {
 	case s.time-v.time < -jumpThresholdMillis:
 		return "clock"
+	// With B-frames, earlier frames may already cover the gap with their presentation times.
 	case gapMillis <= jumpThresholdMillis, n.isReorderedPause(s.time):
 		return ""
 	case hasAudioContinued:
@@ -202,12 +209,12 @@ func (n *Normalizer) restartAfterJump(reason string, s *sample) error {
 	origin, hasAudio := n.nextAudioTime()
 	// If the audio continues at about the same time, the run begins with it. No audio frame then
 	// precedes the run, and no time is added or lost.
-	hasAudio = hasAudio && origin >= s.time-maxJitterMillis && origin <= s.time+maxOvershootMillis
-	if !hasAudio {
+	startsWithAudio := hasAudio && origin >= s.time-maxJitterMillis && origin <= s.time+maxOvershootMillis
+	if !startsWithAudio {
 		origin = s.time
 	}
 	err := n.beginRun(reason, origin)
-	n.audio.startsRun = hasAudio
+	n.audio.startsRun = startsWithAudio
 	return err
 }
 
