@@ -58,7 +58,8 @@ type Setting struct {
 	speech bool // encode mono Opus for low latency, instead of AAC in FLV
 }
 
-// Declaration declares which values of the setting are narrower.
+// Declaration registers the setting's "narrow" tags. They tell package streamconfig which edits
+// publish less than before, such as the removal of a device.
 var Declaration = streamconfig.Declare[Setting](Name)
 
 // Capturer runs captures. It is safe for concurrent use.
@@ -128,7 +129,8 @@ func (c *Capturer) Run(ctx context.Context, s Setting, target Target) error {
 	return err
 }
 
-// runFFmpeg runs ffmpeg once. The boolean result is true if ffmpeg produced any media.
+// runFFmpeg runs ffmpeg once. inputs returns ffmpeg's input arguments, given the system time that
+// timestamps count from. started is true if ffmpeg produced any media.
 func (c *Capturer) runFFmpeg(
 	ctx context.Context,
 	plan commandPlan,
@@ -215,7 +217,9 @@ func (r *captureRun) publish(ctx context.Context, t encoder.Tag) error {
 	now := time.Now()
 	// Round(0) strips the monotonic reading, so step is how far the system time has jumped since
 	// ffmpeg started.
-	if step := now.Round(0).Sub(r.origin.Round(0)) - now.Sub(r.origin); step.Abs() > maxClockStep {
+	systemElapsed := now.Round(0).Sub(r.origin.Round(0))
+	monotonicElapsed := now.Sub(r.origin)
+	if step := systemElapsed - monotonicElapsed; step.Abs() > maxClockStep {
 		return errClockStep
 	}
 	parse := r.parser.Audio

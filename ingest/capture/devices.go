@@ -107,7 +107,8 @@ type cameraMode struct {
 func bestMode(modes []cameraMode, height, frameRate int) cameraMode {
 	// The elements of a rank are compared in order, and higher is better.
 	rank := func(m cameraMode) []int {
-		size, rate, format := m.height, frameRate, 1
+		const needsDecoding, raw, readyToSend = 0, 1, 2 // scores of the formats
+		size, rate, format := m.height, frameRate, raw
 		if m.height > height {
 			// A negative size ranks below every mode that fits, and prefers the smallest.
 			size = -m.height
@@ -117,9 +118,9 @@ func bestMode(modes []cameraMode, height, frameRate int) cameraMode {
 		}
 		switch m.format {
 		case "h264":
-			format = 2
+			format = readyToSend
 		case "mjpeg":
-			format = 0
+			format = needsDecoding
 		}
 		cappedRate := min(rate, 20) // up to 20 fps, frame rate matters more than size
 		return []int{cappedRate, size, m.width, rate, format}

@@ -102,11 +102,11 @@ type Stream struct {
 	restarts       ffmpeg.Restarter
 	emit           func(ingest.Packet)
 	codec          media.Codec
-	declared       bool // the codec has been emitted
-	clock          sampleClock
-	position       int64     // index of the next output sample
-	lastInputPTS   int64     // timestamp of the last input, at the output's rate
-	queueFullSince time.Time // when the input queue became full, or zero
+	declared       bool        // the codec has been emitted
+	clock          sampleClock // puts the input's timestamps back on the output; ffmpeg never sees them
+	position       int64       // index of the next output sample
+	lastInputPTS   int64       // timestamp of the last input, at the output's rate
+	queueFullSince time.Time   // when the input queue became full, or zero
 	closed         bool
 
 	// State of the current ffmpeg process.
@@ -170,9 +170,11 @@ func (s *Stream) restart() error {
 	if !s.restarts.ShouldRestart(s.ctx) {
 		return s.exitError()
 	}
+	// The clock has anchors (pairs of a sample position and its timestamp) only if the input has
+	// timestamps.
 	if len(s.clock.anchors) > 0 {
-		// The clock has counted samples that the old process never converted. Reset it, so that the
-		// next timestamp anchors the output again.
+		// The clock has counted samples that the old process never converted. Reset it, so that it
+		// counts from the next input's timestamp.
 		s.clock.anchors, s.clock.writtenSamples, s.position = nil, 0, 0
 	}
 	s.startFFmpeg()
@@ -245,7 +247,9 @@ func (s *Stream) Write(p []byte) (int, error) {
 // clock. Lost packets become silence, so the output stays on that clock. WriteSamples never blocks,
 // because that would delay the source's video: it drops samples if ffmpeg is seconds behind.
 func (s *Stream) WriteSamples(pts int64, samples []byte) error {
-	sampleCount := int64(len(samples) / max(len(s.clock.silence), 1))
+	bytesPerSample := max(len(s.clock.silence), 1) // silence holds one sample of every channel
+	sampleCount := int64(len(samples) / bytesPerSample)
+	// gap is the number of samples that are missing before pts.
 	if gap := s.clock.gap(pts); gap > s.clock.sampleCount(maxJitter) {
 		sampleCount += gap // align queues this much silence with the samples
 	}
@@ -340,7 +344,6 @@ func (s *Stream) emitReady() error {
 // emitFrame passes on one AAC frame from ffmpeg. It drops the first frame of each ffmpeg process,
 // which holds the encoder's start-up delay instead of the source's audio.
 func (s *Stream) emitFrame(frame []byte) {
-	// The first frame only primes the encoder.
 	if s.primed {
 		s.send(ingest.Packet{Data: frame}, s.position)
 		s.position += frameSamples

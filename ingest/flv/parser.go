@@ -95,7 +95,7 @@ func firstPrimary(packets []ingest.Packet, err error) (ingest.Packet, bool, erro
 }
 
 // appendVideo appends the packets for one video tag of this track. Each packet starts as a copy of
-// p.
+// p. The tag's codec is a FourCC, as is tr.format, whereas tr.codec holds the parsed parameters.
 func (tr *track) appendVideo(packets []ingest.Packet, p ingest.Packet, t tag) ([]ingest.Packet, error) {
 	switch t.packetType {
 	case exSequenceStart:
@@ -217,7 +217,9 @@ func (tr *track) parseVideoHeader(record []byte) error {
 	if tr.codec != nil && bytes.Equal(record, tr.header) {
 		return nil
 	}
-	// Offset of lengthSizeMinusOne, which is followed by the number of parameter sets or arrays.
+	// In a record of H.264 or H.265, the low two bits of the byte at lengthSizeOffset are the size
+	// of a NAL unit's length prefix, minus 1. The bits of countMask in the next byte count the
+	// parameter sets (H.264) or their arrays (H.265).
 	lengthSizeOffset, countMask := 4, byte(31)
 	if tr.format == fourCCHEVC {
 		lengthSizeOffset, countMask = 21, 255
@@ -232,7 +234,8 @@ func (tr *track) parseVideoHeader(record []byte) error {
 		}
 		tr.nalLengthSize = int(record[lengthSizeOffset]&3) + 1
 		clone[lengthSizeOffset] |= 3 // length prefixes are always converted to 4 bytes
-		empty = len(record) > lengthSizeOffset+1 && record[0] == 1 && record[lengthSizeOffset+1]&countMask == 0
+		countOffset := lengthSizeOffset + 1
+		empty = len(record) > countOffset && record[0] == 1 && record[countOffset]&countMask == 0
 	}
 	if empty {
 		tr.codec = nil

@@ -15,10 +15,11 @@ const (
 	manyTracksManyCodecs = 2
 )
 
-// appendEnhanced splits the body of an enhanced tag into one tag per track (E-RTMP, "Multitrack").
-// The kind argument is the packet type after any modifiers.
-func appendEnhanced(tags []tag, kind byte, multitrack bool, b []byte) (_ []tag, err error) {
-	t, layout := tag{packetType: kind}, byte(oneTrack)
+// appendEnhanced splits b, the body of an enhanced tag, into one tag per track (E-RTMP,
+// "Multitrack"). A multitrack body starts with a byte that holds its layout and its packet type.
+// For any other body, packetType gives the type.
+func appendEnhanced(tags []tag, packetType byte, multitrack bool, b []byte) (_ []tag, err error) {
+	t, layout := tag{packetType: packetType}, byte(oneTrack)
 	if multitrack {
 		if len(b) == 0 || b[0]>>4 > manyTracksManyCodecs {
 			return nil, malformed("invalid multitrack header")
@@ -55,6 +56,7 @@ func cutTrackData(b []byte, layout byte) (data, rest []byte, err error) {
 	if layout != oneTrack {
 		var ok bool
 		if len(b) >= 3 {
+			// ok is false if the data is shorter than its declared size.
 			size, ok = unitLength(b, 3)
 		}
 		if !ok {

@@ -30,9 +30,9 @@ type memoryLimits struct {
 // chunkStream holds a chunk stream's last header and the message being received. A message that is
 // being discarded has no buffer.
 type chunkStream struct {
-	id                   int
+	id                   int    // of the chunk stream; unrelated to the message stream ID below
 	timestamp            uint32 // timestamp of the message, in milliseconds
-	delta                uint32
+	delta                uint32 // added to timestamp for a message that starts with format 3
 	extendedField        uint32 // extended timestamp field of the last header
 	hasExtendedTimestamp bool
 	length               int
@@ -54,7 +54,7 @@ type assembler struct {
 	chunkSize    int // the sender's chunk size
 	streams      []*chunkStream
 	memoryBytes  int // capacity of all buffers
-	partialBytes int // bytes received of incomplete messages that are kept
+	partialBytes int // bytes received so far of incomplete messages that are buffered
 	abortedCount int // aborted messages, which the caller counts and resets
 }
 
@@ -87,6 +87,8 @@ func (a *assembler) readChunk() (*chunkStream, error) {
 	if s.receiving && format != 3 { // a new header aborts the incomplete message
 		a.abort(s)
 	}
+	// stamp is the header's timestamp field: absolute for format 0, a delta for formats 1 and 2,
+	// and 0 for format 3. beginMessage derives s.timestamp from it.
 	stamp := s.applyHeader(format, b[basicHeaderSize:])
 	a.in.discard(headerSize)
 	if s.hasExtendedTimestamp {

@@ -15,6 +15,14 @@ const controlStream = 0
 // arguments are the values of a command: name, transaction, command object, and what follows.
 type arguments []any
 
+// Positions in arguments.
+const (
+	nameArg        = 0
+	transactionArg = 1
+	objectArg      = 2 // the command object, which only connect uses
+	streamArg      = 3 // the stream's name or ID
+)
+
 func (a arguments) at(n int) any {
 	if n < len(a) {
 		return a[n]
@@ -34,7 +42,7 @@ func (a arguments) text(n int) string {
 
 // transaction returns the transaction ID, or 0 if it is not an integer in range.
 func (a arguments) transaction() float64 {
-	n, _ := a.at(1).(float64)
+	n, _ := a.at(transactionArg).(float64)
 	if n != math.Trunc(n) || math.Abs(n) > 1<<31 {
 		return 0
 	}
@@ -50,12 +58,10 @@ func (c *Conn) handleCommand(stream uint32, b []byte) error {
 		return &Error{ReasonAMF, "invalid AMF command", err}
 	}
 	args := arguments(values)
-	name, _ := args.at(0).(string)
-	// Argument 2 is the command object, which only connect uses. Argument 3 is the stream's name or
-	// ID.
+	name, _ := args.at(nameArg).(string)
 	switch name {
 	case "connect":
-		o, _ := args.at(2).(amf0.Object)
+		o, _ := args.at(objectArg).(amf0.Object)
 		c.queueForLibrary(controlStream, name, args.transaction(), amf0.Object{
 			{Name: "app", Value: o.String("app")},
 			{Name: "flashVer", Value: o.String("flashVer")},
@@ -64,7 +70,7 @@ func (c *Conn) handleCommand(stream uint32, b []byte) error {
 	case "createStream":
 		c.queueForLibrary(controlStream, name, args.transaction(), nil)
 	case "releaseStream", "FCPublish", "FCUnpublish":
-		c.queueForLibrary(controlStream, name, args.transaction(), nil, args.text(3))
+		c.queueForLibrary(controlStream, name, args.transaction(), nil, args.text(streamArg))
 	case "publish":
 		return c.handlePublish(stream, args)
 	case "deleteStream":
@@ -95,14 +101,14 @@ func (c *Conn) handlePublish(stream uint32, args arguments) error {
 		return violation(ReasonCommand, "publish sent on the control stream; send createStream first")
 	}
 	c.publishedStream = stream
-	c.queueForLibrary(stream, "publish", args.transaction(), nil, args.text(3), "live")
+	c.queueForLibrary(stream, "publish", args.transaction(), nil, args.text(streamArg), "live")
 	return nil
 }
 
 // deleteStream forwards the command only for the published stream, because any other ID makes the
 // library fail. A non-numeric ID, as sent by GStreamer's rtmp2sink, means the published stream.
 func (c *Conn) deleteStream(args arguments) {
-	id, isNumber := args.at(3).(float64)
+	id, isNumber := args.at(streamArg).(float64)
 	namesOtherStream := isNumber && id != float64(c.publishedStream)
 	if c.publishedStream == 0 || c.deleted || namesOtherStream {
 		c.watcher.Dropped(DropCommand)
@@ -117,7 +123,8 @@ const (
 	commandChunkStream = 3        // the chunk stream of commands to the library
 )
 
-// queueForLibrary appends a command for the library to read, as one chunk with a full header.
+// queueForLibrary appends a command for the library to read, as one chunk with a full header. The
+// values are in the order of arguments, so a nil stands for the unused command object.
 func (c *Conn) queueForLibrary(stream uint32, values ...any) {
 	if !c.chunkSizeSent {
 		c.chunkSizeSent = true
@@ -127,6 +134,7 @@ func (c *Conn) queueForLibrary(stream uint32, values ...any) {
 		c.out = binary.BigEndian.AppendUint32(c.out, libraryChunkSize)
 	}
 	headerStart := len(c.out)
+	// The chunk stream, a 3-byte timestamp, a 3-byte length and the type.
 	c.out = append(c.out, commandChunkStream, 0, 0, 0, 0, 0, 0, typeCommand)
 	c.out = binary.LittleEndian.AppendUint32(c.out, stream)
 	bodyStart := len(c.out)

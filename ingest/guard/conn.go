@@ -61,18 +61,18 @@ type Conn struct {
 	publishedStream uint32 // ID of the published stream, or 0
 	accepted        bool
 	cleanStop       bool      // MarkUnpublished was called
-	deleted         bool      // the stream was deleted
+	deleted         bool      // deleteStream was passed to the library
 	lastMediaAt     time.Time // arrival of the last media message
 	deadline        time.Time // as set on the socket
-	bytesAtTick     uint64    // bytes received before the last pause
-	err             error
+	bytesAtTick     uint64    // in.totalBytes when awaitTick last slept
+	err             error     // the error that Read failed with
 
 	// Acknowledgements.
 	window     uint64 // acknowledgement window in bytes, or 0
 	ackedBytes uint64 // byte count of the last acknowledgement
 
 	discardWrites atomic.Bool           // discard the library's writes
-	cause         atomic.Pointer[error] // set by Abort or Expel
+	cause         atomic.Pointer[error] // set by Abort or Expel; Read reports it instead of its own error
 	closeOnce     sync.Once
 }
 
@@ -139,7 +139,8 @@ func (c *Conn) readHandshake(p []byte) (int, error) {
 	if isFirstByte && b[0] != rtmpVersion {
 		return 0, notRTMP(b[0])
 	}
-	n := min(len(p), c.handshakeLeft, c.in.w-c.in.r)
+	bufferedBytes := c.in.w - c.in.r
+	n := min(len(p), c.handshakeLeft, bufferedBytes)
 	copy(p, c.in.buf[c.in.r:c.in.r+n])
 	c.in.discard(n)
 	c.handshakeLeft -= n
@@ -257,9 +258,10 @@ func (c *Conn) timeoutAt() time.Time {
 	if c.cleanStop {
 		return c.lastMediaAt.Add(unpublishTimeout)
 	}
-	// The bytes of incomplete messages extend the timeout by the time that they take at minRate, so
-	// that a large frame on a slow uplink does not count as idleness.
-	return c.lastMediaAt.Add(c.cfg.IdleTimeout + time.Duration(c.chunks.partialBytes)*time.Second/minRate)
+	// The bytes of incomplete messages extend the timeout by the time that they take at minRate
+	// bytes per second, so that a large frame on a slow uplink does not count as idleness.
+	extension := time.Duration(c.chunks.partialBytes) * time.Second / minRate
+	return c.lastMediaAt.Add(c.cfg.IdleTimeout + extension)
 }
 
 // armDeadline sets the socket's deadline before a read. Before Accept, the deadline is fixed. After

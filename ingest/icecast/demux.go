@@ -84,13 +84,13 @@ func Demux(ctx context.Context, r io.Reader, o DemuxOptions) error {
 type demuxer struct {
 	emit          func(ingest.Packet) error
 	setTitle      func(string)
-	converter     *convert.Converter
-	stationFormat mpegaudio.Format // the radio station's fixed format; zero for other streams
+	converter     *convert.Converter // turns Vorbis into AAC if no transcoder runs
+	stationFormat mpegaudio.Format   // the radio station's fixed format; zero for other streams
 	sandbox       *sandbox.Sandbox
 	skip          func([]byte) bool // reports whether to leave out a frame or Ogg page; may be nil
 
 	transcoder     *transcoder      // nil unless the source is being converted to stationFormat
-	declaredFormat mpegaudio.Format // format of the last frame
+	declaredFormat mpegaudio.Format // of the last frame that was sent, which is after any transcoding
 	rate           int64            // ticks per second
 	ticks          int64            // time of the next frame
 }
@@ -120,7 +120,7 @@ func (d *demuxer) run(ctx context.Context, r io.Reader) error {
 // readFrames forwards MP3 or ADTS frames, through the transcoder if they are not in the station's
 // format.
 func (d *demuxer) readFrames(ctx context.Context, frames *mpegaudio.Reader) error {
-	var format mpegaudio.Format
+	var sourceFormat mpegaudio.Format
 	for {
 		h, frame, err := frames.Next()
 		if err != nil {
@@ -129,11 +129,12 @@ func (d *demuxer) readFrames(ctx context.Context, frames *mpegaudio.Reader) erro
 		if d.skip != nil && d.skip(frame) {
 			continue
 		}
-		if h.Format != format {
-			format = h.Format
+		if h.Format != sourceFormat {
+			sourceFormat = h.Format
 			d.stopTranscoder()
-			if inputFormat := inputFormats[format.Codec]; inputFormat != "" && d.canTranscode() && format != d.stationFormat {
-				d.startTranscoder(ctx, inputFormat)
+			ffmpegDemuxer := inputFormats[sourceFormat.Codec]
+			if ffmpegDemuxer != "" && d.canTranscode() && sourceFormat != d.stationFormat {
+				d.startTranscoder(ctx, ffmpegDemuxer)
 			}
 		}
 		if d.transcoder != nil {

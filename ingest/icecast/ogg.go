@@ -38,7 +38,7 @@ const (
 // a new link, with new headers, for each title.
 type oggChain struct {
 	*demuxer
-	started     bool
+	started     bool   // a link with audio has begun
 	serial      uint32 // serial number of the current link
 	packets     ogg.Assembler
 	packetCount int64 // packets read from the current link
@@ -72,9 +72,9 @@ func (d *demuxer) readOgg(ctx context.Context, pages *ogg.Reader) error {
 // c.vorbis converts Vorbis to AAC.
 func (c *oggChain) startLink(ctx context.Context, page ogg.Page) error {
 	header := page.Body()
-	isOpus, tags := bytes.HasPrefix(header, opusHead), vorbisComments
+	isOpus, commentSignature := bytes.HasPrefix(header, opusHead), vorbisComments
 	if isOpus {
-		tags = opusTags
+		commentSignature = opusTags
 	}
 	switch {
 	case !isOpus && !bytes.HasPrefix(header, vorbisHead): // reject a known format, and ignore others
@@ -98,7 +98,7 @@ func (c *oggChain) startLink(ctx context.Context, page ogg.Page) error {
 	}
 	c.started = true
 	c.serial = page.Serial()
-	c.commentSignature = tags
+	c.commentSignature = commentSignature
 	c.packets, c.packetCount = ogg.Assembler{}, 0
 	if c.vorbis != nil {
 		c.vorbis.Header = nil // convertPage collects the header pages of the new link
@@ -109,18 +109,18 @@ func (c *oggChain) startLink(ctx context.Context, page ogg.Page) error {
 // readPage handles a page of the current link. It sets the title from the comment header, and
 // either sends the Opus packets or passes the page to ffmpeg.
 func (c *oggChain) readPage(page ogg.Page) error {
-	isHeader := c.packetCount < vorbisHeaders
+	isVorbisHeader := c.packetCount < vorbisHeaders
 	packets := c.packets.Packets(page)
-	// isHeader assumes the three headers of Vorbis. In an Opus link, audio follows the second.
+	// Opus has one header fewer than Vorbis, so its audio starts one packet earlier.
 	isOpus := bytes.Equal(c.commentSignature, opusTags)
-	isAudio := !isHeader || (isOpus && c.packetCount == opusHeaders)
+	isAudio := !isVorbisHeader || (isOpus && c.packetCount == opusHeaders)
 	if isAudio && c.skip != nil && c.skip(page) {
 		return nil
 	}
 	if err := c.readPackets(page, packets); err != nil {
 		return err
 	}
-	return c.convertPage(page, isHeader)
+	return c.convertPage(page, isVorbisHeader)
 }
 
 // readPackets handles the packets that end on a page: a comment header, or Opus audio that needs no
@@ -142,7 +142,7 @@ func (c *oggChain) readPackets(page ogg.Page, packets [][]byte) error {
 }
 
 // convertPage passes a page to ffmpeg, if the link is being converted.
-func (c *oggChain) convertPage(page ogg.Page, isHeader bool) error {
+func (c *oggChain) convertPage(page ogg.Page, isVorbisHeader bool) error {
 	if c.transcoder != nil {
 		return c.transcoder.write(bytes.Clone(page))
 	}
@@ -151,7 +151,7 @@ func (c *oggChain) convertPage(page ogg.Page, isHeader bool) error {
 			return conversionFailed(err)
 		}
 		// Keep the header pages, which ffmpeg must read again if it is restarted.
-		if isHeader && len(c.vorbis.Header) < maxHeaderSize {
+		if isVorbisHeader && len(c.vorbis.Header) < maxHeaderSize {
 			c.vorbis.Header = append(c.vorbis.Header, page...)
 		}
 	}

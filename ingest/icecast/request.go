@@ -38,10 +38,13 @@ func readRequest(in *bufio.Reader) (*http.Request, error) {
 	if err != nil {
 		return nil, err
 	}
+	// The line is "METHOD TARGET PROTOCOL". The target may contain spaces, so it ends at the last
+	// one.
 	method, rest, _ := strings.Cut(line, " ")
 	space := strings.LastIndexByte(rest, ' ')
 	r := &http.Request{Method: method, Proto: rest[space+1:], ProtoMajor: 1, Header: http.Header{}, Body: http.NoBody}
-	if space < 0 || r.Proto != "HTTP/1.0" && r.Proto != "HTTP/1.1" && r.Proto != "ICE/1.0" {
+	isKnownProtocol := r.Proto == "HTTP/1.0" || r.Proto == "HTTP/1.1" || r.Proto == "ICE/1.0"
+	if space < 0 || !isKnownProtocol {
 		return nil, errProtocol
 	}
 	path, query, _ := strings.Cut(rest[:space], "?")

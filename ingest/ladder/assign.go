@@ -77,9 +77,9 @@ func (l *Ladder) requestOffer(ctx context.Context, node string) offer {
 	defer cancel()
 	o := offer{node: node}
 	if node == "" {
-		var conn net.Conn
-		o.conn, conn = net.Pipe()
-		go l.opts.Worker.Serve("", conn) // Worker.Close waits for it
+		var workerEnd net.Conn
+		o.conn, workerEnd = net.Pipe()
+		go l.opts.Worker.Serve("", workerEnd) // Worker.Close waits for it
 	} else if o.conn, o.err = l.opts.Open(ctx, node, Service); o.err != nil {
 		return o
 	}

@@ -38,7 +38,7 @@ type rung struct {
 	trackID int // for ingest.Packet
 
 	frameCount atomic.Int64 // frames received from the worker
-	lastPTS    atomic.Int64 // PTS of the last one, on the run's clock
+	lastPTS    atomic.Int64 // PTS of the last one, in the source's ticks since source.origin
 }
 
 // newRequest returns the encoding parameters for a rung whose shorter side is size pixels.
@@ -56,7 +56,8 @@ func newRequest(source *videoRun, size int) request {
 	// A rung is useful only if its bit rate is clearly below the source's. Cap it at the source's
 	// rate, scaled down for the smaller frame, but keep at least a quarter of the usual rate.
 	if rate, _ := source.bitRate(); rate > 0 {
-		r.BitRate = min(r.BitRate, max(int(float64(rate)*math.Pow(scale, 1.5)), r.BitRate/4))
+		scaledRate := int(float64(rate) * math.Pow(scale, 1.5))
+		r.BitRate = min(r.BitRate, max(scaledRate, r.BitRate/4))
 	}
 	return r
 }
@@ -86,7 +87,7 @@ func (l *Ladder) transcode(ctx context.Context, source *videoRun, size int, stat
 	_ = r.conn.Close()
 	wg.Wait()
 	select {
-	case <-source.ending:
+	case <-source.ending: // the session is over, so the rung has not failed
 		return errRestart
 	default:
 	}
@@ -130,7 +131,7 @@ func (r *rung) send(ctx context.Context) error {
 			}
 			chunk := &fmp4.PartTrack{ID: 1, BaseTime: uint64(u.DTS), Samples: []*fmp4.Sample{sample}}
 			err = write(&fmp4.Part{SequenceNumber: sequence, Tracks: []*fmp4.PartTrack{chunk}})
-		case <-r.source.ending:
+		case <-r.source.ending: // no more frames will be queued, but the queued ones are still sent
 			if len(r.queue.units) == 0 {
 				_ = writeMessage(r.conn, msgInput) // an empty message ends the input
 				return nil
@@ -166,6 +167,7 @@ func (r *rung) receive(ctx context.Context, status Status) error {
 		millis := unwrapFLVTime(p.Time-ptsBias*1000, sourceMillis)
 		pts := millis * int64(timescale) / 1000
 		p.Track, p.Timescale = r.trackID, timescale
+		// pts counts from the start of the videoRun. Adding origin puts it on the encoder's clock.
 		p.DTS = r.source.origin + pts
 		p.PTS = p.DTS
 		if isFrame := p.Codec == nil; isFrame {
@@ -180,7 +182,10 @@ func (r *rung) receive(ctx context.Context, status Status) error {
 
 // unwrapFLVTime restores a full timestamp from t. ffmpeg's FLV muxer keeps only the low 31 bits, so
 // the result is the value with those bits that is closest to the reference time, near.
-func unwrapFLVTime(t uint32, near int64) int64 { return near + int64(int32((t-uint32(near))<<1)>>1) }
+func unwrapFLVTime(t uint32, near int64) int64 {
+	difference := int32((t-uint32(near))<<1) >> 1 // the shifts sign-extend its 31 bits
+	return near + int64(difference)
+}
 
 // watch monitors the rung, and returns the reason when it must end or restart.
 func (r *rung) watch(ctx context.Context, limits rungLimits, size int) error {
@@ -192,10 +197,12 @@ func (r *rung) watch(ctx context.Context, limits rungLimits, size int) error {
 		select {
 		case <-ctx.Done():
 			return ctx.Err()
-		case <-r.source.done:
+		case <-r.source.done: // the videoRun has been replaced or closed
 			return errRestart
 		case now := <-ticker.C:
 			sent, lastSourceDTS := r.source.progress(r.queue)
+			// lag is the media time between the last frame queued for the worker and the last one
+			// received.
 			lag := media.TicksToDuration(lastSourceDTS-r.lastPTS.Load(), r.source.track.Timescale)
 			if err := m.check(now, sent, int(r.frameCount.Load()), lag); err != nil {
 				return err

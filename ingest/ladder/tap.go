@@ -37,8 +37,8 @@ type videoRun struct {
 	tap    *Tap
 	track  media.Track
 	origin int64         // the run's time 0 on the encoder's clock, in the track's ticks
-	ending chan struct{} // closed after the session's last frame
-	done   chan struct{} // closed at the next run or the end of the session
+	ending chan struct{} // closed after the session's last frame, so that the rungs finish their queues
+	done   chan struct{} // closed to stop the rungs: at the next run, or when Close returns
 
 	// Guarded by tap.mu.
 	initialUnits []media.Unit

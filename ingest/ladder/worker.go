@@ -100,6 +100,8 @@ func (w *Worker) Serve(_ string, c net.Conn) {
 	}
 }
 
+// serve sends this node's load to a client, which compares the loads of all nodes. If the client
+// then sends a request, serve transcodes that rung.
 func (w *Worker) serve(c net.Conn) error {
 	limit := rungsPerCore * runtime.GOMAXPROCS(0)
 	if err := ffmpeg.Check(); err != nil {
@@ -186,7 +188,7 @@ func receiveInput(ctx context.Context, c net.Conn, input chan<- []byte) {
 		}
 		select {
 		case input <- data:
-		case <-time.After(startTimeout):
+		case <-time.After(startTimeout): // not even a cold start of ffmpeg takes this long
 			return
 		case <-ctx.Done():
 			return
@@ -197,7 +199,11 @@ func receiveInput(ctx context.Context, c net.Conn, input chan<- []byte) {
 // niceness gives every rung a lower CPU priority than the node itself, and gives large rungs a
 // lower priority than small rungs. When the CPU runs out, the smallest rung is the last to fall
 // behind. Viewers with slow connections depend on it.
-func niceness(r request) int { return min(min(r.Width, r.Height)/40, 19) }
+func niceness(r request) int {
+	const pixelsPerStep, maxNiceness = 40, 19
+	shortSide := min(r.Width, r.Height)
+	return min(shortSide/pixelsPerStep, maxNiceness)
+}
 
 func ffmpegArgs(r request, enc ffmpeg.Encoder) []string {
 	threads := 1

@@ -38,7 +38,8 @@ var ErrTooMany = errors.New("too many connections")
 // Limiter tracks the connections of one protocol. It is safe for concurrent use.
 type Limiter struct {
 	Metrics *Metrics
-	// Mistakes may be replaced before the Limiter is used, to share it between protocols.
+	// Mistakes records wrong keys and URLs. It may be replaced before the Limiter is used, to share
+	// it between protocols.
 	Mistakes *Mistakes
 
 	protocol       string
@@ -82,7 +83,7 @@ type Peer struct {
 	network     netip.Prefix
 	admittedAt  time.Time
 	disconnect  func()
-	deadline    *time.Timer // nil after AdmitWithoutTimeout
+	deadline    *time.Timer // the publish timeout (time to authenticate); nil after AdmitWithoutTimeout
 	releaseOnce sync.Once
 }
 

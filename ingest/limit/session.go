@@ -56,7 +56,8 @@ func (p *Peer) takeOver(ctx context.Context, r broadcast.Request) (ingest.Sessio
 	return s, err
 }
 
-// countRefusal counts and logs an error of Authorize.
+// countRefusal counts and logs an error of Authorize. It ignores ErrThrottled, which means that the
+// connection ended or timed out during the delay for wrong keys, before its key was checked.
 func (p *Peer) countRefusal(err error) {
 	if reason, _ := Reason(err); !errors.Is(err, ErrThrottled) {
 		p.RefuseEncoder(reason, err)
@@ -136,6 +137,7 @@ func (s *Session) Packet(p ingest.Packet) error {
 	} else {
 		s.audioPackets.Inc()
 	}
+	// A packet over the bit rate cap is not forwarded, and fails with ErrBitRate.
 	err := broadcast.ErrBitRate
 	if s.packetMeter.AllowN(time.Now(), len(p.Data)) {
 		err = s.Session.Packet(p)

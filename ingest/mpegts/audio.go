@@ -36,7 +36,7 @@ const (
 )
 
 // audioFrameInfo holds the codec name, size, sample count and sample rate from an audio frame's
-// header.
+// header. "LATM" is AAC whose frames start with a LOAS header instead of an ADTS header.
 type audioFrameInfo struct {
 	name                string
 	size, samples, rate int // LATM has only a size
@@ -89,13 +89,13 @@ type audioTrack struct {
 	out       *interleaver
 	stream    *pesStream // nil without audio
 
-	partial         []byte // the start of a frame that continues in the next payload
-	nextPTS         int64  // PTS of the next frame
-	unreadableCount int    // consecutive payloads without a usable frame
-	latm            *mpeg4audio.StreamMuxConfig
+	partial         []byte                      // the start of a frame that continues in the next payload
+	nextPTS         int64                       // PTS of the next frame
+	unreadableCount int                         // consecutive payloads without a usable frame
+	latm            *mpeg4audio.StreamMuxConfig // the last configuration of LATM audio
 
-	codec             media.Codec // last declared to the sink; nil during a conversion
-	input             convert.Input
+	codec             media.Codec   // last declared to the sink; nil during a conversion
+	input             convert.Input // the format that conversion was started for
 	conversion        *convert.Stream
 	conversionLimiter *rate.Limiter
 }
@@ -194,6 +194,7 @@ func (a *audioTrack) writeLATM(data []byte) error {
 	if err != nil {
 		return reject(vitals.RejectedAudioConfig, err)
 	}
+	// Each payload is indexed by program and layer. Only the first program's first layer is used.
 	for _, programs := range e.Payloads {
 		a.send(c, programs[0][0], c.FrameTicks(clockRate))
 	}
@@ -255,7 +256,8 @@ func (a *audioTrack) send(c media.Codec, data []byte, duration int64) {
 	p := ingest.Packet{Kind: media.Audio, Timescale: clockRate, DTS: a.nextPTS, PTS: a.nextPTS}
 	if a.codec == nil || a.codec.Name() != c.Name() || !bytes.Equal(a.codec.Config(), c.Config()) {
 		a.close()
-		p.Codec, a.out.maxLagMillis = c, maxAudioLagMillis
+		p.Codec = c
+		a.out.maxLagMillis = maxAudioLagMillis // how long video waits for this audio
 		a.out.writeAudio(p)
 	}
 	p.Codec, p.Data = nil, data
@@ -277,7 +279,8 @@ func (a *audioTrack) convert(info audioFrameInfo, data []byte) (err error) {
 			return reject(vitals.RejectedTimestamps, errors.New("the audio format changes too often"))
 		}
 		a.close()
-		a.codec, a.input, a.out.maxLagMillis = nil, in, maxStartLagMillis
+		a.codec, a.input = nil, in
+		a.out.maxLagMillis = maxStartLagMillis // video waits longer for audio while ffmpeg starts
 		if a.conversion, err = a.converter.Start(a.ctx, in, a.out.writeAudio); err != nil {
 			return &Error{vitals.Rejection{Code: vitals.RejectedAudioCodec, Format: info.name}, err}
 		}

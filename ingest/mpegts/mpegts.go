@@ -86,7 +86,8 @@ func (d *demuxer) readPackets(r io.Reader) error {
 	}
 }
 
-// demuxer is the state of one call to Demux.
+// demuxer is the state of one call to Demux. A track is an entry in the program's table, and its
+// stream assembles transport packets with the track's PID into PES packets, which hold the frames.
 type demuxer struct {
 	tables         *programTables
 	program        *program // a copy of the selected program; nil at first
@@ -181,8 +182,8 @@ func (d *demuxer) selectTracks(p *program) error {
 	return nil
 }
 
-// endStreams ends the streams that are not in the given map. No further packet marks the end of a
-// stream's last frame, so that frame is used only if it ends with stuffing. Otherwise it was
+// endStreams ends the streams that are not in keep. No further packet marks the end of a stream's
+// last frame, so that frame is used only if its last transport packet was padded. Otherwise it was
 // probably cut off.
 func (d *demuxer) endStreams(keep map[uint16]*pesStream) (err error) {
 	for pid, s := range d.streams {
@@ -203,15 +204,17 @@ func (d *demuxer) announce() {
 // leaving the track out.
 func (d *demuxer) handlePayload(s *pesStream, pts, dts int64, data []byte) error {
 	if s.kind == unknownTrack && s != d.audio.stream {
-		_, framed := parseFrame(data)
+		_, hasAudioHeader := parseFrame(data)
 		// Stream IDs 0xe0 to 0xef are video, and 0xc0 to 0xdf are audio (ITU-T H.222.0, table 2-22).
-		switch id := s.pes[3]; {
-		case id&0xf0 == 0xe0 && d.video.stream == nil:
+		id := s.pes[3]
+		hasVideoID, hasAudioID := id&0xf0 == 0xe0, id&0xe0 == 0xc0
+		switch {
+		case hasVideoID && d.video.stream == nil:
 			return unsupported(vitals.RejectedVideoCodec, "")
-		case framed && d.audio.stream == nil:
+		case hasAudioHeader && d.audio.stream == nil:
 			d.audio.setStream(s)
 			d.announce()
-		case id&0xe0 == 0xc0 && d.audio.stream == nil:
+		case hasAudioID && d.audio.stream == nil:
 			return unsupported(vitals.RejectedAudioCodec, "")
 		}
 	}

@@ -82,10 +82,12 @@ func hasStuffing(field []byte) bool {
 		return field != nil
 	}
 	const clockReferenceFlag, clockReferenceSize = 0x10, 6
-	return field[len(field)-1] == 0xff && (field[0]&clockReferenceFlag == 0 || len(field) > 1+clockReferenceSize)
+	endsWithClockReference := field[0]&clockReferenceFlag != 0 && len(field) <= 1+clockReferenceSize
+	return field[len(field)-1] == 0xff && !endsWithClockReference
 }
 
-// pesStream assembles the PES packets of one track.
+// pesStream assembles the PES packets of one track. A PES packet holds one or more frames, and is
+// split across transport packets, which the fields below just call packets.
 type pesStream struct {
 	track
 	counter byte   // continuity counter of the last packet
@@ -97,6 +99,7 @@ type pesStream struct {
 
 // assemble adds a packet to its stream.
 func (d *demuxer) assemble(s *pesStream, p packet) (err error) {
+	const isComplete = true // for finishPES
 	adaptation, payload := p.split()
 	counter := p[3] & 0x0f
 	restarted := len(adaptation) > 0 && adaptation[0]&0x80 != 0 // the discontinuity indicator
@@ -111,7 +114,7 @@ func (d *demuxer) assemble(s *pesStream, p packet) (err error) {
 		err = d.finishPES(s, s.padded && p.startsPayloadUnit())
 		s.lost = true
 	} else if p.startsPayloadUnit() {
-		err = d.finishPES(s, true)
+		err = d.finishPES(s, isComplete)
 	}
 	s.counter, s.started, s.padded = counter, true, hasStuffing(adaptation)
 	if err != nil {
@@ -126,7 +129,7 @@ func (d *demuxer) assemble(s *pesStream, p packet) (err error) {
 		return reject(vitals.RejectedFrameSize, errors.New("a frame is too large"))
 	}
 	if hasReachedLength(s.pes) {
-		return d.finishPES(s, true)
+		return d.finishPES(s, isComplete)
 	}
 	return nil
 }
@@ -141,7 +144,8 @@ func hasReachedLength(pes []byte) bool {
 	return length > 0 && len(pes) >= pesPrefixSize+length
 }
 
-// finishPES ends a stream's current PES packet, and passes it on if it is whole.
+// finishPES ends a stream's current PES packet. It passes the packet on if the caller considers it
+// complete and its header is valid.
 func (d *demuxer) finishPES(s *pesStream, complete bool) (err error) {
 	if pts, dts, payload, ok := splitPES(s.pes); ok && complete {
 		err = d.handlePayload(s, pts, dts, payload)
@@ -163,8 +167,10 @@ func splitPES(pes []byte) (pts, dts int64, payload []byte, ok bool) {
 	}
 	// Cut the PES packet to its declared length, unless that length is implausible: too small to
 	// hold the header, or short by a whole transport packet or more.
-	if size := int(binary.BigEndian.Uint16(pes[4:])); size > fixedHeaderSize && len(pes)-pesPrefixSize-size < packetSize {
-		pes, _ = splitAt(pes, pesPrefixSize+size) // some muxers fill the last packet's payload
+	declaredLength := int(binary.BigEndian.Uint16(pes[4:]))
+	excessBytes := len(pes) - pesPrefixSize - declaredLength
+	if declaredLength > fixedHeaderSize && excessBytes < packetSize {
+		pes, _ = splitAt(pes, pesPrefixSize+declaredLength) // some muxers fill the last packet's payload
 	}
 	hasPTS, hasDTS := pes[7]&0x80 != 0, pes[7]&0x40 != 0
 	optionalSize := int(pes[8]) // of the optional fields, which start with the timestamps

@@ -140,6 +140,8 @@ func (t *programTables) parseSection(pid uint16, section []byte) {
 	}
 }
 
+// readPrograms reads the program association table. Each entry has a program's number and the PID
+// of its map table, in 2 bytes each. A changed list discards all map tables.
 func (t *programTables) readPrograms(entries []byte) {
 	var programs []program
 	for ; len(entries) >= 4 && len(programs) < maxPrograms; entries = entries[4:] {
@@ -161,7 +163,9 @@ func readTracks(entries []byte) (tracks []track) {
 	if len(entries) < 4 {
 		return nil
 	}
-	// Skip the clock's PID and the program's descriptors.
+	// Skip the clock's PID (2 bytes), the length of the program's descriptors (2 bytes) and those
+	// descriptors. Each entry then has a stream type (1 byte), a PID (2 bytes), and its own
+	// descriptors after their length (2 bytes).
 	_, entries = splitAt(entries[4:], sectionLength(entries[2:]))
 	for len(entries) >= 5 && len(tracks) < maxTracks {
 		t := track{pid: pidOf(entries[1:]), kind: streamTypes[entries[0]]}
@@ -251,7 +255,9 @@ func crc(data []byte) uint32 {
 	for _, b := range data {
 		sum ^= uint32(b) << 24
 		for range 8 {
-			sum = sum<<1 ^ sum>>31*0x04c11db7
+			const polynomial = 0x04c11db7
+			topBit := sum >> 31
+			sum = sum<<1 ^ topBit*polynomial
 		}
 	}
 	return sum

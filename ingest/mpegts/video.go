@@ -13,8 +13,8 @@ import (
 	"shoal/internal/media/codec"
 )
 
-// keyframeTimeout ends the wait for a keyframe after a loss. It is needed because some streams have
-// no keyframes.
+// keyframeTimeout, 10 s in ticks, ends the wait for a keyframe after a loss. It is needed because
+// some streams have no keyframes.
 const keyframeTimeout = 10 * clockRate
 
 // videoTrack is the state of the selected video stream.
