@@ -16,7 +16,8 @@ import (
 //
 // Two clocks appear here. The encoder's clock has the timestamps with which frames arrive. The
 // written clock has the timestamps that go into the segments. A group is the stretch from one
-// keyframe to the next.
+// keyframe to the next. Of a mainPart's times, start and end are on the written clock, the DTS and
+// PTS fields are on the encoder's clock, and adding clockOffset converts the latter to the former.
 
 const (
 	// historySpan is how much of the main rendition is remembered for alternates that lag.
@@ -68,10 +69,10 @@ type alternate struct {
 	nextPartIndex int               // history index of the next part to emit
 	dtsShift      int64             // a frame's DTS in the main rendition minus that in this track
 	ptsShift      int64             // the same difference for the PTS
-	segment       uint64
-	part          uint32
-	emptyParts    int // parts in a row without a frame
-	missedKeys    int // keyframes that arrived in time but matched none in the main rendition
+	segment       uint64            // number of the segment that is being emitted
+	part          uint32            // number of the next part in that segment
+	emptyParts    int               // parts in a row without a frame
+	missedKeys    int               // keyframes that arrived in time but matched none in the main rendition
 }
 
 // isStarted reports whether the alternate is being emitted as a rendition.
@@ -150,11 +151,12 @@ func (c *Cutter) advanceAlternate(a *alternate) {
 		// Count the consecutive parts in which the main rendition has video but the alternate has
 		// none.
 		a.emptyParts++
-		if n > 0 || p.start == p.end {
+		mainLacksVideo := p.start == p.end
+		if n > 0 || mainLacksVideo {
 			a.emptyParts = 0
 		}
 		if !complete && n == 0 {
-			return // the session is over: the rendition ends early
+			return // the Cutter is closed: the rendition ends early
 		}
 		failed := a.emptyParts > maxEmptyParts || c.emitAlternate(a, p, a.queue[:n]) != nil
 		a.discard(n)
@@ -186,7 +188,8 @@ func (c *Cutter) startAlternate(a *alternate) bool {
 		return false
 	}
 	newest := &h.parts[len(h.parts)-1]
-	inTime := newest.endDTS-a.queue[len(a.queue)-1].DTS <= a.ticks(maxJoinLag)
+	lag := newest.endDTS - a.queue[len(a.queue)-1].DTS // how far the alternate is behind the main rendition
+	inTime := lag <= a.ticks(maxJoinLag)
 	if inTime {
 		for i := range h.parts {
 			p := &h.parts[i]
@@ -235,14 +238,15 @@ func (a *alternate) ticks(d time.Duration) int64 { return ticks(d, a.track.Times
 func (a *alternate) alignedKey(p *mainPart) int {
 	tolerance := a.ticks(keyTolerance)
 	// The first frame after a discontinuity may have been moved to be presented at its decode time.
-	if p.segment == p.init.Segment && p.init.Discontinuity && p.firstPTS == p.firstDTS {
+	followsDiscontinuity := p.segment == p.init.Segment && p.init.Discontinuity
+	if followsDiscontinuity && p.firstPTS == p.firstDTS {
 		tolerance = a.ticks(firstKeyTolerance)
 	}
 	nearest := -1
 	for i := range a.queue {
 		u := &a.queue[i]
 		if distance := max(u.PTS-p.firstPTS, p.firstPTS-u.PTS); u.Independent() && distance < tolerance {
-			nearest, tolerance = i, distance
+			nearest, tolerance = i, distance // from now on, only a nearer keyframe matches
 		}
 	}
 	return nearest
@@ -304,7 +308,7 @@ func (c *Cutter) emitAlternate(a *alternate, p *mainPart, frames []media.Unit) e
 		if framesLeft := int64(len(frames) - 1 - i); framesLeft > 0 {
 			nextDTS = min(max(frames[i+1].DTS+a.dtsShift+p.clockOffset, dts+1), p.end-framesLeft)
 		}
-		offset := u.PTS + p.clockOffset - dts
+		offset := u.PTS + p.clockOffset - dts // presentation time minus decode time
 		// An offset that is due only to rounding becomes 0.
 		if slack := a.ticks(videoSlack) + 1; -slack <= offset && offset <= slack {
 			offset = 0

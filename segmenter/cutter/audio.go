@@ -9,10 +9,14 @@ import (
 )
 
 // This file packs audio frames into chunks, and chunks into parts (the pieces of a segment that
-// LL-HLS players request). The part target is the longest allowed duration of a part. With video,
-// audio waits in a queue and joins the open part whose video covers its time. Without video, or
-// while video pauses, audio forms parts of its own. A track's written clock (the field written) is
-// the timestamp that its next sample will get. For audio, it includes the queued frames.
+// LL-HLS players request). The part target (c.partTarget) is the longest allowed duration of a part.
+// With video, audio waits in a queue and joins the open part whose video covers its time. Without
+// video, or while video pauses, audio forms parts of its own.
+//
+// A unit is an encoded frame as it arrives, and a sample is that frame as it is written. A run is
+// the units between two discontinuities. A track's written clock (the field written) is the
+// timestamp that its next sample will get. For audio, it includes the queued frames. Durations of
+// type int64 are in ticks of their track's timescale.
 
 const (
 	// videoPauseThreshold decides when video counts as paused. Once the audio extends past the last
@@ -63,6 +67,7 @@ func (c *Cutter) writeAudio(u *media.Unit) error {
 	c.recordArrival(audio, u)
 	c.planAudio()
 	target := audio.ticks(c.partTarget)
+	// The sample lasts one frame, unless it must also make up for a late or early unit.
 	length := audio.nominalDuration(u, target)
 	if c.video == nil {
 		return c.emitAudioOnly(u, length, target)
@@ -70,7 +75,7 @@ func (c *Cutter) writeAudio(u *media.Unit) error {
 	c.queueAudio(u, min(length, target))
 	c.audioSinceVideo += audio.lastSampleTicks
 	if c.videoIsPaused() || c.audioQueue.length > audio.ticks(maxPendingAudio) {
-		if c.heldVideo != nil {
+		if c.heldVideo != nil { // only for a file, whose video frames each wait for the next one
 			return c.writeHeldVideo(nil)
 		}
 		const final = false
@@ -99,9 +104,11 @@ func (c *Cutter) planAudio() {
 	if c.video == nil && c.cfg.SingleAudioFrames {
 		c.framesPerAudioOnlyChunk = 1
 	}
-	if c.video == nil && !c.targetsFixed {
+	if c.video == nil && !c.targetsFixed { // the target is not published yet, so fit it to whole chunks
 		c.partTarget = adjustTarget(c.partTarget, time.Duration(c.framesPerAudioOnlyChunk)*frame)
 	}
+	// The chunks that accompany video also make up the separate audio-only rendition, so they are
+	// sized for that rendition's part target instead of c.partTarget.
 	c.framesPerChunk = audioFramesPerChunk(frame, c.audioPartTarget)
 }
 
@@ -112,17 +119,19 @@ func (c *Cutter) queueAudio(u *media.Unit, duration int64) {
 }
 
 // emitAudioOnly handles an audio unit in a run without video. It emits each chunk as soon as it is
-// complete, and ends the part when another chunk would not fit.
+// complete, and ends the part when another chunk would not fit. length is the duration that the
+// unit's sample should get, and target is the part target.
 func (c *Cutter) emitAudioOnly(u *media.Unit, length, target int64) error {
 	audio := c.audio
-	lag := audio.allowedLag(target)
+	// A sample that was stretched over a gap may be shortened by up to maxShortening to fit into the
+	// open part. An ordinary frame is never shortened for that: the part ends early instead.
+	maxShortening := audio.allowedLag(target)
 	if length == audio.frameTicks {
-		// Only a sample that covers a gap may be shortened. A part of audio is independent, so it
-		// may be short instead.
-		lag = 0
+		maxShortening = 0
 	}
-	if overflows(c.part.audioTicks+c.audioQueue.length, length, target, lag) {
-		if err := c.endAudioOnly(false); err != nil {
+	if overflows(c.part.audioTicks+c.audioQueue.length, length, target, maxShortening) {
+		const final = false
+		if err := c.endAudioOnly(final); err != nil {
 			return err
 		}
 	}
@@ -133,19 +142,20 @@ func (c *Cutter) emitAudioOnly(u *media.Unit, length, target int64) error {
 	if len(c.audioQueue.samples) < c.framesPerAudioOnlyChunk && !full {
 		return nil
 	}
-	// End the part if no further frame fits, or if it is long enough and no further whole chunk
-	// fits.
+	// End the part if no further frame fits, or if it is long enough (85% of the target) and no
+	// further whole chunk fits.
 	hasRoomForChunk := filled+int64(c.framesPerAudioOnlyChunk)*audio.frameTicks <= target
 	endsPart := full || (isLongEnough(filled, target) && !hasRoomForChunk)
 	ends := endFlags{part: endsPart, segment: endsPart && c.segmentEnds(audio.duration(filled))}
 	return c.emitAudio(len(c.audioQueue.samples), c.framesPerAudioOnlyChunk, ends)
 }
 
-// endAudioOnly closes the open part of a run without video. If final is set, it also ends the
-// segment.
+// endAudioOnly closes the open part of a run without video. final is set at the end of the run, and
+// ends the segment too.
 func (c *Cutter) endAudioOnly(final bool) error {
 	length := c.audio.duration(c.part.audioTicks + c.audioQueue.length)
-	err := c.emitAudio(len(c.audioQueue.samples), c.framesPerAudioOnlyChunk, endFlags{part: true, segment: final || c.segmentEnds(length)})
+	ends := endFlags{part: true, segment: final || c.segmentEnds(length)}
+	err := c.emitAudio(len(c.audioQueue.samples), c.framesPerAudioOnlyChunk, ends)
 	c.closePart()
 	return err
 }
@@ -189,43 +199,46 @@ func (c *Cutter) dueAudioFrames(videoTime int64) int {
 	return len(c.audioQueue.samples)
 }
 
-// emitAudioParts closes the open part and emits the held audio as audio-only parts. If final is
-// set, it emits everything and the last chunk ends the segment. Otherwise it emits only whole
-// parts, and the remainder waits for video or more audio.
+// emitAudioParts closes the open part and emits the queued audio as parts without video. If final
+// is set (the run ends), it emits everything and the last chunk ends the segment. Otherwise it emits
+// only whole parts, and the remainder waits for video or more audio.
 func (c *Cutter) emitAudioParts(final bool) error {
 	audio := c.audio
 	target := audio.ticks(c.partTarget)
 	if c.part.videoTicks > 0 {
 		// Include the audio that would have fitted in a full part, to avoid a tiny extra part for
 		// the last frame or two.
-		end := audio.ticks(c.video.duration(c.video.written-c.part.videoTicks)) + target
-		fitsOpenPart := audio.written <= end
+		partStart := audio.ticks(c.video.duration(c.video.written - c.part.videoTicks))
+		fitsOpenPart := audio.written <= partStart+target
 		fitsSegment := c.segment.audioTicks+c.audioQueue.length < audio.ticks(segmentLimit)
 		if final && fitsOpenPart && fitsSegment {
 			return c.emitAudio(len(c.audioQueue.samples), c.framesPerChunk, endFlags{part: true, segment: true})
 		}
 		// More parts follow, and only the last part of a segment may be short.
-		if err := c.endPart(!isLongEnough(c.partLength(), c.partTarget)); err != nil {
+		endsSegment := !isLongEnough(c.partLength(), c.partTarget)
+		if err := c.endPart(endsSegment); err != nil {
 			return err
 		}
 	}
 	for len(c.audioQueue.samples) > 0 {
-		// Audio that arrived too late for earlier parts is added to this part without counting
-		// towards the part target. At most one part target of audio is exempt in this way;
-		// otherwise the part could grow as large as a segment.
+		// This part may last until one part target after the previous part's end. room is the time
+		// from the start of the queued audio to that deadline. Audio that arrived late starts before
+		// the previous part's end, so room is capped at two part targets. Otherwise the part could
+		// grow as large as a segment.
 		start := audio.written - c.audioQueue.length
-		room := target + min(audio.ticks(c.lastPartEnd)-start, target)
+		deadline := audio.ticks(c.lastPartEnd) + target
+		room := min(deadline-start, 2*target)
 		if !final && c.audioQueue.length+audio.frameTicks <= room {
-			return nil
+			return nil // another frame would fit, so wait for it
 		}
-		n, length := c.audioQueue.framesWithin(room)
+		n, length := c.audioQueue.framesWithin(room) // at least one, even if there is no room
 		if c.segment.audioTicks+length >= audio.ticks(segmentLimit) {
 			c.closeSegment()
 		}
 		isLast := final && n == len(c.audioQueue.samples)
-		_, listed := c.audioSpan(length, start+length)
-		err := c.emitAudio(n, c.framesPerAudioOnlyChunk, endFlags{part: true, segment: isLast || c.segmentEnds(listed)})
-		if err != nil {
+		_, partDuration := c.audioSpan(length, start+length)
+		ends := endFlags{part: true, segment: isLast || c.segmentEnds(partDuration)}
+		if err := c.emitAudio(n, c.framesPerAudioOnlyChunk, ends); err != nil {
 			return err
 		}
 	}
@@ -233,7 +246,8 @@ func (c *Cutter) emitAudioParts(final bool) error {
 }
 
 // audioSpan returns the start and duration of a part without video, given the length and end time
-// of its audio in ticks.
+// of its audio in ticks. In a run with video, these can differ from the audio's own times, because
+// the part normally starts where the previous part ended.
 func (c *Cutter) audioSpan(audioTicks, end int64) (start, length time.Duration) {
 	start, length = c.audio.duration(end-audioTicks), c.audio.duration(audioTicks)
 	if c.video == nil {

@@ -41,6 +41,9 @@ type Cutter struct {
 	out   Output
 
 	// State of the epoch.
+
+	// partTarget is the longest allowed duration of the parts that the Cutter forms.
+	// audioPartTarget is the same limit for the separate audio-only rendition.
 	partTarget, audioPartTarget time.Duration
 	targetsFixed                bool // the targets were published and can no longer change
 	// hasEarlierMedia is set if the stream has earlier media, so that a new run starts a
@@ -49,7 +52,8 @@ type Cutter struct {
 	initCount       uint32 // number of inits emitted
 	seq             uint64 // sequence number of the next chunk
 	closed          bool
-	// unrecorded is the flag of the last chunk, and lastChunkSegment is the number of its segment.
+	// unrecorded is set if the last chunk must not be recorded, and lastChunkSegment is the number
+	// of that chunk's segment.
 	unrecorded       bool
 	lastChunkSegment uint64
 
@@ -64,8 +68,8 @@ type Cutter struct {
 	// plannedFrameTicks is the audio frame duration that the chunk sizes assume, or 0 until they
 	// are planned.
 	plannedFrameTicks int64
-	// framesPerChunk and framesPerAudioOnlyChunk count the audio frames in a chunk with and without
-	// video.
+	// framesPerChunk and framesPerAudioOnlyChunk count the audio frames in a chunk, for parts with
+	// and without video.
 	framesPerChunk, framesPerAudioOnlyChunk int
 
 	hadKeyframe      bool          // the run has had a keyframe
@@ -79,9 +83,9 @@ type Cutter struct {
 	audioQueue sampleQueue
 	heldVideo  *media.Unit // the frame that waits for the next one; only with Config.File
 
-	origin               time.Duration // the run's time zero on the encoder's clock
-	history              history
-	alternates           []*alternate
+	origin               time.Duration                // the run's time zero on the encoder's clock
+	history              history                      // recent parts, whose boundaries the alternates copy
+	alternates           []*alternate                 // additional video tracks, such as lower qualities
 	alternateOut         AlternateOutput              // nil if the output accepts no alternates
 	alternateInitCount   uint32                       // number of inits emitted for alternates
 	nextAlternateSegment map[media.RenditionID]uint64 // first unused segment number per alternate
@@ -130,6 +134,7 @@ func (c *Cutter) Begin(b media.Begin) error {
 		return err
 	}
 
+	// The new run continues the written clocks where the previous run ended.
 	c.runStart, c.origin = max(c.latestTime(), b.NotBefore), b.Origin
 	c.video, c.audio = nil, nil
 	if audio != nil {
@@ -188,7 +193,8 @@ func (c *Cutter) chooseTargets(hasVideo bool) {
 }
 
 // latestTime returns the end of the media written so far. That is the latest decode or presentation
-// end time of any track. Presentation times do not count for padded video (see bframes.IsPadded).
+// end time of any track. Presentation times do not count for video whose runs are padded with
+// repeated frames (see bframes.IsPadded).
 func (c *Cutter) latestTime() time.Duration {
 	latest := c.runStart
 	for _, t := range []*track{c.video, c.audio} {
@@ -344,7 +350,7 @@ func (c *Cutter) emitInit() error {
 	return nil
 }
 
-// endPart closes the open part, and also the segment if the argument is true. The part's video
+// endPart closes the open part, and also the segment if endsSegment is set. The part's video
 // chunks have already been emitted without end flags, so the due audio is emitted first, and its
 // last chunk carries the flags.
 func (c *Cutter) endPart(endsSegment bool) error {
