@@ -10,17 +10,18 @@ type Sample struct {
 	Payload  []byte
 }
 
-// Flags of the boxes (ISO/IEC 14496-12, sections 8.8.7 and 8.8.8).
+// Flags of the track fragment header (tfhd) and track run (trun) boxes (ISO/IEC 14496-12, sections
+// 8.8.7 and 8.8.8). Except for tfhdDefaultBaseIsMoof, each says that an optional field is present.
 const (
 	tfhdDefaultDuration   = 0x000008
 	tfhdDefaultFlags      = 0x000020
 	tfhdDefaultBaseIsMoof = 0x020000
 
-	trunDataOffset = 0x000001
-	trunDuration   = 0x000100
-	trunSize       = 0x000200
-	trunFlags      = 0x000400
-	trunOffset     = 0x000800
+	trunDataOffset  = 0x000001
+	trunDuration    = 0x000100
+	trunSampleSize  = 0x000200
+	trunSampleFlags = 0x000400
+	trunOffset      = 0x000800
 )
 
 // Flags of a sample (ISO/IEC 14496-12, section 8.8.3.1): sample_depends_on 2 ("on no other") for a
@@ -34,7 +35,7 @@ const (
 const (
 	boxHeader    = 8
 	mfhdSize     = boxHeader + 8
-	tfhdSize     = boxHeader + 8
+	tfhdBaseSize = boxHeader + 8
 	tfdtSize     = boxHeader + 12
 	trunBaseSize = boxHeader + 12
 )
@@ -48,7 +49,7 @@ type layout struct {
 }
 
 func newLayout(samples []Sample) layout {
-	l := layout{tfhdFlags: tfhdDefaultBaseIsMoof | tfhdDefaultDuration | tfhdDefaultFlags, trunFlags: trunDataOffset | trunSize}
+	l := layout{tfhdFlags: tfhdDefaultBaseIsMoof | tfhdDefaultDuration | tfhdDefaultFlags, trunFlags: trunDataOffset | trunSampleSize}
 	perSample := 4 // bytes of a trun entry, which always has the sample's size
 	for i := range samples {
 		s, first := &samples[i], &samples[0]
@@ -58,9 +59,9 @@ func newLayout(samples []Sample) layout {
 			l.trunFlags |= trunDuration
 			perSample += 4
 		}
-		if s.Sync != first.Sync && l.trunFlags&trunFlags == 0 {
+		if s.Sync != first.Sync && l.trunFlags&trunSampleFlags == 0 {
 			l.tfhdFlags &^= tfhdDefaultFlags
-			l.trunFlags |= trunFlags
+			l.trunFlags |= trunSampleFlags
 			perSample += 4
 		}
 		if s.Offset != 0 && l.trunFlags&trunOffset == 0 {
@@ -75,7 +76,7 @@ func newLayout(samples []Sample) layout {
 }
 
 func (l *layout) tfhdSize() int {
-	n := tfhdSize
+	n := tfhdBaseSize
 	if l.tfhdFlags&tfhdDefaultDuration != 0 {
 		n += 4
 	}
@@ -146,7 +147,7 @@ func (s *Sample) appendTrunEntry(b []byte, flags uint32) []byte {
 		b = appendUint32s(b, uint32(s.Duration))
 	}
 	b = appendUint32s(b, uint32(len(s.Payload)))
-	if flags&trunFlags != 0 {
+	if flags&trunSampleFlags != 0 {
 		b = appendUint32s(b, s.flags())
 	}
 	if flags&trunOffset != 0 {

@@ -17,11 +17,12 @@ import (
 // duration.
 func (rw *renditionWriter) skip(s *media.Segment) time.Duration {
 	lost := max(0, s.Start-rw.recordedEnd)
-	// Times cannot be compared across init segments. Add the unwritten end of the old timeline and
-	// the start of the new one up to s.
+	// Times can be compared only between segments with the same init segment, and rw.timeline is the
+	// one that recordedEnd and seenEnd belong to. If s has another, the loss is what was seen but not
+	// recorded under the old init segment, plus what precedes s under the new one.
 	if rw.timeline != s.Init {
 		lost = max(0, rw.seenEnd-rw.recordedEnd)
-		if s.Number > s.Init.Segment {
+		if s.Number > s.Init.Segment { // s is not the first segment of its init segment
 			lost += max(0, s.Start-s.Init.Start)
 		}
 	}
@@ -44,7 +45,8 @@ func (rw *renditionWriter) addLost(d time.Duration) {
 	}
 }
 
-// loseUnwritten counts the segments that are still unwritten as lost. See finish for end.
+// loseUnwritten counts the segments that are still unwritten as lost. If end is not nil, it
+// stops before segment number *end, from which on another recording has the segments.
 func (rw *renditionWriter) loseUnwritten(end *uint64) {
 	for s := rw.window.Segment(rw.nextSegment); s != nil; s = rw.window.Segment(s.Number + 1) {
 		if end != nil && s.Number >= *end {
@@ -60,8 +62,9 @@ func (rw *renditionWriter) loseUnwritten(end *uint64) {
 	}
 }
 
-// passedIn returns how much of w.Recordable precedes the next segment.
-func (rw *renditionWriter) passedIn(w *live.Window) time.Duration {
+// recordableBeforeNext returns how much of w.Recordable precedes rw.nextSegment, the next
+// segment to write.
+func (rw *renditionWriter) recordableBeforeNext(w *live.Window) time.Duration {
 	return w.Recordable - rw.unwritten(w)
 }
 

@@ -73,7 +73,7 @@ type Recorder struct {
 
 	// Owned by the run goroutine.
 	writers           []*renditionWriter  // in the order of Stream.Renditions
-	languageWriters   []*renditionWriter  // see Languages
+	languageWriters   []*renditionWriter  // for interpreters' audio; see Languages
 	resumedRenditions []media.RenditionID // renditions that the directory already had
 	base              recording.Summary   // the directory's earlier contents
 	fault             error               // the current fault, or nil
@@ -81,11 +81,11 @@ type Recorder struct {
 	openErr           error               // why the directory is unavailable, or nil
 	checkAt           time.Time           // time of the next checkFiles
 
-	gaps atomic.Int32
+	gaps atomic.Int32 // see Gaps
 
 	mu        sync.Mutex
 	progress  Progress
-	seen      time.Duration // the Window.Recordable that progress.Received covers
+	seen      time.Duration // the main window's Recordable (total duration) when progress was updated
 	busySince time.Time     // when the running use of the disk began, or zero
 	summary   Summary
 	finishErr error
@@ -100,10 +100,10 @@ type Recorder struct {
 // recorder's goroutine and must not block.
 func Record(stream *live.Stream, dir string, cfg Config, onFault func(error)) (*Recorder, error) {
 	r := &Recorder{stream: stream, dir: dir, cfg: cfg, onFault: onFault, stop: make(chan struct{}), done: make(chan struct{})}
-	// With cfg.Storage, the goroutine opens the directory instead (see openStorage). The false
-	// argument means that the existing files are not repaired.
+	// With cfg.Storage, the goroutine opens the directory instead (see openStorage).
 	if cfg.Storage == nil {
-		if err := r.open(false); err != nil {
+		const repair = false
+		if err := r.open(repair); err != nil {
 			return nil, err
 		}
 	}
@@ -111,7 +111,7 @@ func Record(stream *live.Stream, dir string, cfg Config, onFault func(error)) (*
 	// The first writer is always the main rendition's. Note how much media precedes the recording,
 	// so that it is not counted as lost later.
 	mainWindow := cmp.Or(stream.Window(media.Main), new(live.Window))
-	r.writers[0].passed = r.writers[0].passedIn(mainWindow)
+	r.writers[0].lastRecordableBeforeNext = r.writers[0].recordableBeforeNext(mainWindow)
 	r.updateProgress()
 	cfg.Metrics.addRunning(1)
 	opened := make(chan struct{})
@@ -129,7 +129,8 @@ func (r *Recorder) openStorage() {
 		return
 	}
 	defer r.useDisk()()
-	r.openErr = r.open(false)
+	const repair = false
+	r.openErr = r.open(repair)
 	r.updateProgress()
 }
 
@@ -153,6 +154,7 @@ func (r *Recorder) setBusySince(t time.Time) {
 }
 
 // run closes opened after its first use of the disk, and polls the stream's windows until Stop is called.
+// It then calls release, so that the stream no longer keeps segments in memory for this recorder.
 func (r *Recorder) run(opened chan<- struct{}, release func()) {
 	defer close(r.done)
 	defer release()
@@ -167,13 +169,15 @@ func (r *Recorder) run(opened chan<- struct{}, release func()) {
 	for {
 		changed := r.stream.Changed()
 		now := time.Now()
-		mode.update(now, r.poll(now, false))
+		const final = false
+		mode.update(now, r.poll(now, final))
 		// A nil channel leaves only the timer. Fast polling is useless while nothing can be
 		// written.
 		if r.openErr != nil || !mode.onChange {
 			changed = nil
 		}
-		timer.Reset(now.Truncate(pollInterval).Add(pollInterval).Sub(now))
+		nextPoll := now.Truncate(pollInterval).Add(pollInterval)
+		timer.Reset(nextPoll.Sub(now))
 		select {
 		case <-changed:
 		case <-timer.C:
@@ -233,7 +237,7 @@ func (r *Recorder) pollWindow(rw *renditionWriter, w *live.Window, now time.Time
 	if w == nil {
 		return 0
 	}
-	defer func() { rw.passed = rw.passedIn(w) }()
+	defer func() { rw.lastRecordableBeforeNext = rw.recordableBeforeNext(w) }()
 	if r.openErr != nil {
 		rw.follow(w)
 		return 0
@@ -299,8 +303,8 @@ func (r *Recorder) setFault(fault error) {
 }
 
 // LimitEpoch pauses recording while the stream is in an epoch after n, which may belong to the next
-// broadcast. That includes the provisional epochs that build on n. If the limit is raised, the
-// recorder catches up from the stream's memory.
+// broadcast. An epoch is the media from one encoder connection. The provisional epochs that build
+// on n also count as later. If the limit is raised, the recorder catches up from the stream's memory.
 func (r *Recorder) LimitEpoch(n uint64) { r.maxEpoch.Store(&n) }
 
 func (r *Recorder) isPastLimit(e media.Epoch) bool {
@@ -336,7 +340,8 @@ func (r *Recorder) Gaps() int { return int(r.gaps.Load()) }
 
 // finish records what remains in the windows and closes the files.
 func (r *Recorder) finish() {
-	r.poll(time.Now(), true)
+	const final = true
+	r.poll(time.Now(), final)
 	defer r.useDisk()()
 	errs := []error{r.openErr}
 	for _, rw := range r.allWriters() {

@@ -32,7 +32,7 @@ type renditionWriter struct {
 	w      *recording.Writer // nil between runs
 	init   *media.Init       // init segment of w's run
 	window *live.Window      // window at the last poll
-	latest runExtent
+	latest runExtent         // what has been written to the latest run
 
 	started      bool   // the first segment to record has been found
 	nextSegment  uint64 // number of the segment that is being written, or of the next segment
@@ -40,7 +40,8 @@ type renditionWriter struct {
 	// hasGap is set if the next segment is not contiguous with what was recorded.
 	hasGap      bool
 	hasFallback bool // some of the media is from the stream's fallback
-	// runsAfterGap counts the runs that began after a gap, and gaps those that have a segment.
+	// runsAfterGap counts the runs that began after a gap. gaps is the count that is reported, and
+	// catches up with runsAfterGap only when a segment has been completed.
 	runsAfterGap, gaps int
 	// recordedEnd is the end time of the last segment that was recorded or skipped. seenEnd is the
 	// end time of the last segment seen. Times are comparable only between segments that share an
@@ -52,8 +53,10 @@ type renditionWriter struct {
 	// synced and unsynced are the durations of the segments written before and after the last sync.
 	synced, unsynced time.Duration
 	unreceived       time.Duration // the part of lost that this node never had in full
-	passed           time.Duration // recordable media before nextSegment, at the last poll
 	awaitsMedia      bool          // the next segment's bytes are only on another node
+	// lastRecordableBeforeNext is the result of recordableBeforeNext at the last poll. If that result
+	// grows although nothing was written, the difference has left the window unwritten.
+	lastRecordableBeforeNext time.Duration
 
 	fault       error     // why recording is paused; nil while it runs
 	filesFailed bool      // the recorder must reopen the directory before the next attempt
@@ -109,7 +112,7 @@ func (rw *renditionWriter) seekStart(w *live.Window) {
 		s := w.Segment(rw.nextSegment)
 		rw.timeline, rw.recordedEnd, rw.seenEnd = s.Init, s.Start, s.Start
 		if rw.id == media.Main && rw.nextSegment > rw.cfg.From {
-			rw.addLost(max(0, rw.passedIn(w)-rw.passed)) // the disk has hung since the start
+			rw.addLost(max(0, rw.recordableBeforeNext(w)-rw.lastRecordableBeforeNext)) // the disk has hung since the start
 		}
 	case oldest.Number > rw.nextSegment:
 		lost := rw.skip(oldest)
@@ -118,15 +121,15 @@ func (rw *renditionWriter) seekStart(w *live.Window) {
 		// node.
 		var expired time.Duration
 		if !rw.awaitsMedia {
-			expired = max(0, rw.passedIn(w)-rw.passed)
+			expired = max(0, rw.recordableBeforeNext(w)-rw.lastRecordableBeforeNext)
 		}
 		rw.unreceived += max(0, lost-expired)
 	}
 	rw.updateSeenEnd(w)
 }
 
-// oldestPending returns the oldest segment in memory that has yet to be recorded, which may precede
-// the segments that the window lists. It returns no later segment than the first listed one.
+// oldestPending returns the window's first listed segment, or an older one that has yet to be
+// recorded. The stream keeps such segments in memory for the recorder, without listing them.
 func (rw *renditionWriter) oldestPending(w *live.Window) *media.Segment {
 	oldest := w.First()
 	for {
@@ -138,12 +141,12 @@ func (rw *renditionWriter) oldestPending(w *live.Window) *media.Segment {
 	}
 }
 
-// updateSeenEnd notes how far the current timeline has come, so that skip can count what is lost of
-// it. If a new init segment has begun, that is the end of the segment before it.
+// updateSeenEnd advances seenEnd to the end of the newest segment whose init segment is rw.timeline,
+// so that skip can count how much of that media is lost.
 func (rw *renditionWriter) updateSeenEnd(w *live.Window) {
 	s := w.Last()
 	if s.Init != rw.timeline {
-		s = w.Segment(s.Init.Segment - 1)
+		s = w.Segment(s.Init.Segment - 1) // the last segment before the new init segment
 	}
 	if s != nil && s.Init == rw.timeline {
 		rw.seenEnd = max(rw.seenEnd, s.Start+s.Duration)
@@ -158,8 +161,8 @@ func (rw *renditionWriter) writeParts(w *live.Window, final bool) (newMedia time
 			return newMedia, nil
 		}
 		if rw.cfg.DropoutOf != "" && !s.Complete {
-			// Whether a recording of a dropout includes a segment depends on the segment's flags,
-			// which can change until it is complete.
+			// This recording takes only the fallback media that fills a show's dropouts. The flags
+			// that identify such a segment can change until it is complete.
 			return newMedia, nil
 		}
 		if rw.cfg.omits(s) {
@@ -369,11 +372,11 @@ func (rw *renditionWriter) close() error {
 	rw.w, rw.init = nil, nil
 	err := w.Close()
 	// Closing syncs the files, unless it fails or the disk has failed before.
-	rw.latest.unsynced = rw.filesFailed
+	rw.latest.needsRecovery = rw.filesFailed
 	if err != nil {
-		rw.latest.unsynced = true
+		rw.latest.needsRecovery = true
 	}
-	if !rw.latest.unsynced {
+	if !rw.latest.needsRecovery {
 		rw.markSynced()
 	}
 	if w.Len() > 0 {

@@ -76,7 +76,7 @@ func (r *Recorder) checkFiles(now time.Time, final bool) {
 	}
 	// A disk that has gone may not have received the last writes, even if closing succeeded.
 	for _, rw := range closed {
-		rw.latest.unsynced = true
+		rw.latest.needsRecovery = true
 	}
 	if r.fault == nil {
 		r.cfg.Metrics.countFault()
@@ -114,11 +114,11 @@ func (r *Recorder) open(repair bool) error {
 
 // runExtent is what a renditionWriter has written to its latest run.
 type runExtent struct {
-	run        recording.Run
-	init       *media.Init
-	start, end time.Duration
-	next       uint64 // number of the segment after the last complete one
-	unsynced   bool   // writing or closing failed, so the disk may hold less or more
+	run           recording.Run
+	init          *media.Init
+	start, end    time.Duration // media times of its complete segments
+	next          uint64        // number of the segment after the last complete one
+	needsRecovery bool          // writing or closing failed, so the disk may hold less or more
 }
 
 // follow keeps track of the window, and of the media that is lost, while nothing can be written.
@@ -140,8 +140,8 @@ func (rw *renditionWriter) resume(rec *recording.Recording) {
 	if written.init == nil && len(rec.Runs(rw.id)) > 0 {
 		rw.hasGap = true
 	}
-	if written.unsynced {
-		written.unsynced = false
+	if written.needsRecovery {
+		written.needsRecovery = false
 		rw.recoverLatestRun(rec)
 	}
 }
@@ -151,36 +151,37 @@ func (rw *renditionWriter) resume(rec *recording.Recording) {
 func (rw *renditionWriter) recoverLatestRun(rec *recording.Recording) {
 	written := &rw.latest
 	// Find where the latest run ends on the disk, which may be before the end of what was written
-	// to it.
-	next, end := written.run.First, written.start
+	// to it. diskNext is the number after its last segment there, and diskEnd that segment's end time.
+	diskNext, diskEnd := written.run.First, written.start
 	count := rec.Len(written.run)
 	if last, _ := rec.Segments(written.run, count-1, count); len(last) == 1 {
-		next, end = last[0].Number+1, last[0].Start+last[0].Duration
+		diskNext, diskEnd = last[0].Number+1, last[0].Start+last[0].Duration
 	}
 	// What the disk still holds counts as synced. The rest is written again or counted as lost.
-	missing := written.end - end
+	missing := written.end - diskEnd
 	rw.synced = max(0, rw.synced+rw.unsynced-missing)
 	rw.unsynced = 0
 	// If the writer has skipped past this run since, the missing end is not written again.
-	if rw.nextSegment > max(written.next, next) {
+	hasSkippedAhead := rw.nextSegment > max(written.next, diskNext)
+	if hasSkippedAhead {
 		rw.addLost(max(0, missing)) // skip has counted the rest
 		return
 	}
 	// Move the writer back to where the run ends on the disk, so that it writes the rest again.
-	rw.passed -= missing
-	rw.nextSegment, rw.timeline, rw.recordedEnd = next, written.init, end
+	rw.lastRecordableBeforeNext -= missing
+	rw.nextSegment, rw.timeline, rw.recordedEnd = diskNext, written.init, diskEnd
 	// If a run that followed a gap has lost all of its segments, the next run must mark that gap.
 	if count == 0 && written.run.Discontinuity {
 		rw.hasGap = true
 	}
 	// Repair may have kept only the first chunks of the run's last segment. In that case the rest
 	// of that segment is lost, and the next run follows a gap.
-	s := rw.window.Segment(next - 1)
-	endsWithSegment := s != nil && s.Complete && s.Start+s.Duration == end
+	s := rw.window.Segment(diskNext - 1)
+	endsWithSegment := s != nil && s.Complete && s.Start+s.Duration == diskEnd
 	if count > 0 && !endsWithSegment {
 		rw.hasGap = true
 		if s != nil && s.Init == written.init {
-			rw.addLost(max(0, s.Start+s.Duration-end))
+			rw.addLost(max(0, s.Start+s.Duration-diskEnd))
 			rw.recordedEnd = s.Start + s.Duration
 		}
 	}

@@ -71,7 +71,8 @@ func (r Recorder) Record(
 	return r.start(ctx, stream, liveInfo.Name, session, recorder.Config{From: firstSegment, Keep: liveInfo.Keep, Metrics: r.Metrics})
 }
 
-// RecordDropouts implements broadcast.DropoutRecorder.
+// RecordDropouts is like Record, but records only the fallback media that fills a show's dropouts,
+// in a separate recording. show is the show's session ID. It implements broadcast.DropoutRecorder.
 func (r Recorder) RecordDropouts(
 	ctx context.Context,
 	stream *live.Stream,
@@ -93,7 +94,9 @@ func (r Recorder) start(ctx context.Context, stream *live.Stream, name, session 
 	cfg.Storage = &preparedTarget{Target: target, prepare: sync.OnceValue(prepare)}
 	cfg.Room, cfg.Watch, cfg.CachesSamples = target.HasRoom, target.WatchWrite, r.Store.CachesSamples
 	releaseMixer := func() {}
-	if isForReplay := cfg.Keep == 0 && cfg.DropoutOf == ""; isForReplay && r.Languages != nil {
+	// Interpreters' audio is mixed in only for replays. A recording with Keep serves only rewinding.
+	isForReplay := cfg.Keep == 0 && cfg.DropoutOf == ""
+	if isForReplay && r.Languages != nil {
 		cfg.Languages, releaseMixer = r.Languages.acquire(stream)
 	}
 	rec, err := recorder.Record(stream, dir, cfg, r.logFaults(name))
@@ -319,7 +322,7 @@ func (a *activeRecording) finish() (*broadcast.Recorded, error) {
 		r, err = &broadcast.Recorded{}, fault
 	}
 	if r != nil {
-		r.Lost = s.Lost - s.Unreceived
+		r.Lost = s.Lost - s.Unreceived // media that never reached this node is not the disk's loss
 	}
 	return r, err
 }
@@ -361,7 +364,7 @@ func (a *activeRecording) FinishBefore(ctx context.Context, n uint64) (*broadcas
 		cutErr = files.CutAtRollover(a.session, n)
 	}
 	if errors.Is(cutErr, lifecycle.ErrNoCopy) {
-		cutErr = nil // a later sweep moves the segments
+		cutErr = nil // package lifecycle's periodic sweep moves the segments later
 	}
 	// Describe only the segments before n, but report what the whole recording has lost.
 	whole, err := a.Finish(context.WithoutCancel(ctx))

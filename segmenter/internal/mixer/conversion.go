@@ -16,18 +16,21 @@ import (
 	"shoal/internal/sys/sandbox"
 )
 
+// This file converts audio to Opus packets with ffmpeg. A run is the media that shares one
+// media.Init, and so has one clock. A "media time" is a time on that clock.
+
 // At a constant bit rate all packets have the same size, so the output needs no container. A run's
 // audio is gapless and aresample replaces what cannot be decoded, so counting packets gives their times.
 const (
 	inputArgs  = "-threads 1 -probesize 32 -analyzeduration 0 -f"
 	outputArgs = "-i pipe:0 -map 0:a -filter_threads 1 -af aresample=48000:async=1:min_hard_comp=0.01:first_pts=0 -ac 2 " +
 		"-c:a libopus -b:a 64k -vbr off -application lowdelay -frame_duration 20 -compression_level 3 -flush_packets 1 -f data pipe:1"
-	packetSize = 64_000 / 8 / 50
+	packetSize = 64_000 / 8 / 50 // bytes in 20 ms at 64 kbit/s
 )
 
 const (
-	// heldBack is how much of its input ffmpeg may keep until more follows.
-	heldBack = 250 * time.Millisecond
+	// maxHeldBack is how much of its input ffmpeg may keep until more follows.
+	maxHeldBack = 250 * time.Millisecond
 	// stallTimeout is how long ffmpeg may produce nothing although it has input.
 	stallTimeout = 8 * time.Second
 	retryDelay   = 30 * time.Second
@@ -50,12 +53,12 @@ type conversion struct {
 	segment    uint64 // the next part to feed
 	part       int
 	hasInput   bool
-	start, end time.Duration // of the input so far
+	start, end time.Duration // media times of the input so far
 	fedAt      time.Time     // when the input last grew after ffmpeg had caught up
 
 	mu       sync.Mutex
-	output   frames // with times since start
-	outputAt time.Time
+	output   frames    // their times count from the start of the input
+	outputAt time.Time // when the latest packet was read
 }
 
 func startConversion(ctx context.Context, box *sandbox.Sandbox, first *media.Segment) (*conversion, error) {
@@ -114,7 +117,8 @@ func (c *conversion) feed(w *live.Window) {
 
 func (c *conversion) feedPart(p *media.Part) {
 	// Restart the stall timer only if ffmpeg has caught up. Otherwise new input would hide a stall.
-	if c.end-c.convertedEnd() <= heldBack {
+	hasCaughtUp := c.end-c.convertedEnd() <= maxHeldBack
+	if hasCaughtUp {
 		c.fedAt = time.Now()
 	}
 	var data []byte
@@ -145,23 +149,26 @@ func (c *conversion) convertedEnd() time.Duration {
 	return c.start + c.output[len(c.output)-1].end()
 }
 
-// hasReached reports whether no more packets can be expected before a media time.
+// hasReached reports whether no more packets can be expected before a media time. That is so
+// if the output has passed that time, or if ffmpeg has converted all of its input except what it
+// may hold back. hasReached fails if ffmpeg has exited or stalled.
 func (c *conversion) hasReached(to time.Duration, now time.Time) (bool, error) {
-	if c.hasFailed() {
+	if c.hasExited() {
 		return false, c.err
 	}
-	if c.convertedEnd() >= min(to, c.end-heldBack) {
+	if c.convertedEnd() >= min(to, c.end-maxHeldBack) {
 		return true, nil
 	}
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	if min(now.Sub(c.fedAt), now.Sub(c.outputAt)) > stallTimeout {
+	idleTime := min(now.Sub(c.fedAt), now.Sub(c.outputAt))
+	if idleTime > stallTimeout {
 		return false, errStalled
 	}
 	return false, nil
 }
 
-func (c *conversion) hasFailed() bool {
+func (c *conversion) hasExited() bool {
 	select {
 	case <-c.done:
 		return true

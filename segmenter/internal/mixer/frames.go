@@ -13,7 +13,8 @@ const (
 	opusRate = 48000
 	// frameDuration is the usual duration of a packet, and that of converted and silent ones.
 	frameDuration = 20 * time.Millisecond
-	// maxDrift is how far packets may be from their times before some are skipped or repeated.
+	// maxDrift is how far the time at which a packet is played may differ from its own start time.
+	// Beyond that, packets are skipped or repeated.
 	maxDrift = 50 * time.Millisecond
 	// margin is how far beyond a segment packets can be needed: maxDrift and the longest packet.
 	margin = maxDrift + 120*time.Millisecond
@@ -84,7 +85,8 @@ type cursor struct {
 	last []byte // the previous packet, or nil
 }
 
-// take returns the packet to play at a time, or nil if the source has none.
+// take returns the packet to play at a time, or nil if the source has none. It prefers the previous
+// packet's successor. Otherwise it takes the packet that covers the middle of the next frameDuration.
 func (c *cursor) take(all frames, t time.Duration) *frame {
 	f := c.successor(all, t)
 	if f == nil {
@@ -98,7 +100,7 @@ func (c *cursor) take(all frames, t time.Duration) *frame {
 }
 
 // successor returns the packet after the previous one, if it starts within maxDrift of t. Packets are
-// identified by their memory, because their times are estimated anew for each segment.
+// identified by the address of their data, because their times are estimated anew for each segment.
 func (c *cursor) successor(all frames, t time.Duration) *frame {
 	if c.last == nil {
 		return nil

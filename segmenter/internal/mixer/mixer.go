@@ -72,24 +72,25 @@ type Status struct {
 }
 
 // Mixer mixes the languages of one stream. It implements recorder.Languages, and is safe for
-// concurrent use. At a rollover, two recorders share it, so that the audio stays gapless.
+// concurrent use. When a long broadcast rolls over into a new recording, both recorders share the
+// Mixer, so that the audio stays gapless.
 type Mixer struct {
 	opts Options
 
 	// Owned by Run.
-	parent    *source
-	tracks    map[media.RenditionID]*track
-	original  *original
+	parent    *source                      // measures when the parent's media arrives
+	tracks    map[media.RenditionID]*track // one for each language
+	original  *original                    // supplies the parent's own audio as Opus
 	plannedAt time.Time
 	isLocal   bool
 	next      uint64 // the first of the parent's segments that has not been mixed
 
-	mu       sync.Mutex
-	windows  map[media.RenditionID]*live.Window
-	statuses map[media.RenditionID]Status
-	flushEnd uint64 // the segments before this number are needed at once
-	pending  uint64 // a copy of next
-	isMixing bool
+	mu         sync.Mutex
+	windows    map[media.RenditionID]*live.Window
+	statuses   map[media.RenditionID]Status
+	flushEnd   uint64 // the segments before this number are needed at once
+	sharedNext uint64 // a copy of next, for Flush on other goroutines
+	isMixing   bool
 }
 
 // New returns a Mixer, which does nothing until Run.
@@ -136,15 +137,15 @@ func (m *Mixer) poll(ctx context.Context, now time.Time) (isMixing bool) {
 	isMixing = len(m.tracks) > 0 && (m.isLocal || m.hasSegmentsLeft(w))
 	m.mu.Lock()
 	defer m.mu.Unlock()
-	m.pending, m.isMixing = m.next, isMixing
+	m.sharedNext, m.isMixing = m.next, isMixing
 	return isMixing
 }
 
 // hasSegmentsLeft reports whether the parent's window, which may be nil, has unmixed segments.
 func (m *Mixer) hasSegmentsLeft(w *live.Window) bool { return w != nil && m.next <= w.Last().Number }
 
-// plan adds and removes tracks. Nothing is kept of what arrived before a language was added, or was
-// still waiting when it was removed.
+// plan looks up the languages, and adds and removes tracks to match. A language's recording gets no
+// audio from before it was added, and none that was still unmixed when it was removed.
 func (m *Mixer) plan(ctx context.Context, now time.Time) {
 	m.plannedAt, m.isLocal = now, m.opts.IsLocal()
 	if !m.isLocal {
@@ -262,13 +263,14 @@ func (m *Mixer) Windows() []*live.Window {
 	return slices.Collect(maps.Values(m.windows))
 }
 
-// Flush implements recorder.Languages.
+// Flush waits until the segments before number end are mixed, for at most flushTimeout. It
+// implements recorder.Languages.
 func (m *Mixer) Flush(end uint64) {
 	isPending := func() bool {
 		m.mu.Lock()
 		defer m.mu.Unlock()
 		m.flushEnd = max(m.flushEnd, end)
-		return m.isMixing && m.pending < end
+		return m.isMixing && m.sharedNext < end
 	}
 	deadline := time.Now().Add(flushTimeout)
 	for isPending() && time.Now().Before(deadline) {

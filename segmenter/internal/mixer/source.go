@@ -22,7 +22,7 @@ type source struct {
 	runs       []*run // oldest first
 	stream     *live.Stream
 	window     *live.Window // as of the latest observe
-	advancedAt time.Time
+	advancedAt time.Time    // when new media last arrived
 }
 
 // run is the media that shares one Init, and so has one clock.
@@ -30,12 +30,13 @@ type run struct {
 	init   *media.Init
 	window *live.Window  // the latest one that has its segments
 	edge   time.Duration // the media time at which its latest part ends
-	// zeros holds, for each of the latest parts, its arrival minus its end's media time.
+	// zeros holds estimates of the wall-clock time at which media time 0 would have arrived. Each is
+	// a recent part's arrival time minus the media time of its end.
 	zeros []time.Time
 
 	// conversion is set for an interpreter's run that is not Opus.
-	conversion  *conversion
-	convertedAt time.Time // when it was started
+	conversion          *conversion
+	conversionStartedAt time.Time
 }
 
 func isSameRun(a, b *media.Init) bool {
@@ -63,7 +64,8 @@ func (s *source) observe(stream *live.Stream, now time.Time) {
 	s.window = w
 	last := w.Last()
 	if previous != nil {
-		// The previous run may have received its last part since.
+		// A new run may have begun. The previous run's last part is then only in the new window, so
+		// give it that window, provided that its last segment is still there.
 		if r := s.runOf(previous.Last().Init); r != nil && w.Segment(previous.Last().Number) != nil {
 			r.window = w
 		}
@@ -80,7 +82,8 @@ func (s *source) observe(stream *live.Stream, now time.Time) {
 	edge := last.Start + last.Duration
 	// The first window of a stream may be arbitrarily old, so it shows no arrival.
 	if previous != nil && edge > r.edge {
-		r.zeros = append(r.zeros[max(0, len(r.zeros)+1-maxArrivals):], now.Add(-edge))
+		excess := max(0, len(r.zeros)+1-maxArrivals)
+		r.zeros = append(r.zeros[excess:], now.Add(-edge))
 		s.advancedAt = now
 	}
 	r.window, r.edge = w, edge
@@ -95,15 +98,16 @@ func (s *source) convert(ctx context.Context, box *sandbox.Sandbox, now time.Tim
 			continue
 		}
 		// The run is over if no media has arrived for stallTimeout.
-		isOver := now.Sub(r.zero().Add(r.edge)) > stallTimeout
+		lastArrival := r.zero().Add(r.edge)
+		isOver := now.Sub(lastArrival) > stallTimeout
 		if isOver {
 			r.stop()
 			continue
 		}
 		// Start ffmpeg only for the newest run, and at most once per stallTimeout.
-		isStopped := r.conversion == nil || r.conversion.hasFailed()
-		if isStopped && i == len(s.runs)-1 && now.Sub(r.convertedAt) > stallTimeout {
-			r.convertedAt = now
+		isStopped := r.conversion == nil || r.conversion.hasExited()
+		if isStopped && i == len(s.runs)-1 && now.Sub(r.conversionStartedAt) > stallTimeout {
+			r.conversionStartedAt = now
 			r.conversion, _ = startConversion(ctx, box, r.window.Last())
 		}
 		if r.conversion != nil {
@@ -149,11 +153,13 @@ func (s *source) runOf(init *media.Init) *run {
 	return nil
 }
 
-// isAwaited reports whether to wait for more media, in order to have what was due to arrive by end.
+// isAwaited reports whether mixing should wait for more of this source's media. end is the wall-clock
+// time up to which the media is needed. isFlushing shortens the wait at the end of a recording.
 func (s *source) isAwaited(end, now time.Time, isFlushing bool) bool {
 	if n := len(s.runs); n > 0 && s.runs[n-1].isTimed() {
 		newest := s.runs[n-1]
-		if newest.zero().Add(newest.opusEnd()).After(end.Add(2 * maxDrift)) {
+		availableUntil := newest.zero().Add(newest.opusEnd())
+		if availableUntil.After(end.Add(2 * maxDrift)) {
 			return false // the media is here, with a margin for drift
 		}
 	}
@@ -177,7 +183,7 @@ func (s *source) framesBetween(zero time.Time, from, to time.Duration) (all fram
 		shift := r.zero().Sub(zero)
 		for _, f := range r.framesBetween(from-shift, to-shift) {
 			f.start += shift
-			// At a handover, the earlier run has been padded, and so yields to the later one.
+			// Where two runs overlap, the later one wins, because the earlier one ends with padding.
 			for len(all) > 0 && all[len(all)-1].start >= f.start {
 				all = all[:len(all)-1]
 			}
