@@ -36,7 +36,8 @@ func dialError(err error) error {
 		return jobs.NewError(reasonCertificate, err)
 	}
 	op, _ := errors.AsType[*net.OpError](err)
-	if op != nil && op.Op == "dial" || errors.Is(err, rtmp.ErrHandshake) || errors.Is(err, os.ErrDeadlineExceeded) {
+	failedToConnect := op != nil && op.Op == "dial"
+	if failedToConnect || errors.Is(err, rtmp.ErrHandshake) || errors.Is(err, os.ErrDeadlineExceeded) {
 		return jobs.NewError(reasonUnreachable, err)
 	}
 	// Many servers answer a wrong key by closing the connection.
@@ -45,6 +46,7 @@ func dialError(err error) error {
 
 // sendError explains why publishing stopped. RTMP has no standard error for an unsupported codec,
 // so an early disconnect is attributed to the codec if that codec is not widely supported.
+// isEarly means that the connection ended within earlyPeriod of its start.
 func sendError(err error, init *media.Init, isEarly bool) error {
 	var unusual []string
 	for _, t := range mainTracks(init) {
@@ -73,6 +75,7 @@ func redact(err error, key string) error {
 		text = strings.NewReplacer(quoted[1:len(quoted)-1], "***", secret, "***").Replace(text)
 	}
 	hide(key)
+	// A key may have a query, as in NAME?token=VALUE. Hide the name and each value by themselves too.
 	for part := range strings.FieldsFuncSeq(key, func(r rune) bool { return r == '?' || r == '&' }) {
 		if _, value, ok := strings.Cut(part, "="); ok && len(value) >= minSecretLength {
 			part = value

@@ -29,6 +29,9 @@ const (
 	stillLag = 500 * time.Millisecond
 )
 
+// Values of writeFrame's isKey argument. Every audio frame counts as a keyframe.
+const asKeyframe, asDependentFrame = true, false
+
 // silentTrack is the audio track that is added to a stream without audio, because YouTube does not
 // accept video alone. It is AAC-LC, 48 kHz stereo. Its ID is 0, which matches no real chunk.
 var silentTrack = func() *media.Track {
@@ -70,8 +73,9 @@ func withParameterSets(c media.Codec, keyframe []byte) (unit []byte) {
 	return append(unit, keyframe...)
 }
 
-// fill continues the stream with silence and a still until the given time after the last real media.
-// The still is the card (a picture of the break's message), or the last keyframe if card is nil.
+// fill continues the stream with silence and a still. gap is the time since the last real media, and
+// earlier calls may have filled part of it. The still is the card (a picture of the break's message),
+// or the last keyframe if card is nil.
 func (m *muxer) fill(gap time.Duration, card *still) error {
 	if !m.filling {
 		m.filling, m.gapStart = true, m.end
@@ -88,8 +92,8 @@ func (m *muxer) fill(gap time.Duration, card *still) error {
 	return nil
 }
 
-// advance moves the clock to the end of a real chunk, and continues a track that is missing. Video
-// is missing while an uplink has room only for the audio.
+// advance moves the clock (m.end) to the end of a real chunk. It adds silence if the stream has no
+// audio, and a still if its video is missing. That happens while the network has room only for audio.
 func (m *muxer) advance(end time.Duration) error {
 	m.end = max(m.end, end)
 	if m.audio.Track == silentTrack {
@@ -122,11 +126,11 @@ func (m *muxer) stillFrameCount() int {
 // writeStill continues the video with the frames that end by the given time. They show s, or the
 // last real keyframe if s is nil. If there is neither, the video has a gap.
 func (m *muxer) writeStill(until time.Duration, s *still) (err error) {
-	if m.frozen == nil && m.keyframe != nil {
-		m.frozen = newStill(m.video.Codec, m.keyframe, m.stillFrameCount())
+	if m.keyframeStill == nil && m.keyframe != nil {
+		m.keyframeStill = newStill(m.video.Codec, m.keyframe, m.stillFrameCount())
 	}
-	s = cmp.Or(s, m.frozen)
-	m.videoEnd = max(m.videoEnd, m.start)
+	s = cmp.Or(s, m.keyframeStill)
+	m.videoEnd = max(m.videoEnd, m.start) // no frame may precede the latest restart
 	if s == nil {
 		m.videoEnd = max(m.videoEnd, until)
 		return nil
@@ -148,14 +152,14 @@ func (m *muxer) writeStillFrame(s *still, at time.Duration) error {
 		if err := m.writeConfig(m.video, s.codec, at); err != nil {
 			return err
 		}
-		return m.writeFrame(m.video, true, at, at, s.keyframe)
+		return m.writeFrame(m.video, asKeyframe, at, at, s.keyframe)
 	}
 	frame := s.repeats[m.repeated]
 	m.repeated++
 	if frame == nil {
 		return nil // codecs other than H.264 have no repeats, and send only keyframes
 	}
-	return m.writeFrame(m.video, false, at, at, frame)
+	return m.writeFrame(m.video, asDependentFrame, at, at, frame)
 }
 
 // writeSilence continues the audio with the silent frames that end by the given time.
@@ -163,14 +167,15 @@ func (m *muxer) writeSilence(until time.Duration) error {
 	t := m.audio
 	frame, length := t.Codec.Silence(), media.TicksToDuration(t.Codec.FrameTicks(t.Timescale), t.Timescale)
 	for ; frame != nil && length > 0 && m.audioEnd+length <= until; m.audioEnd += length {
-		if err := m.writeFrame(t, true, m.audioEnd, m.audioEnd, frame); err != nil {
+		if err := m.writeFrame(t, asKeyframe, m.audioEnd, m.audioEnd, frame); err != nil {
 			return err
 		}
 	}
 	return nil
 }
 
-// mayRepeat reports whether a frame with the given origin may be sent as a still now.
+// mayRepeat reports whether a frame may be sent as a still now. Its origin says where it came from,
+// so that a frame of media that has since been withdrawn from viewers is not shown again.
 func (f *Forwarder) mayRepeat(ctx context.Context, o origin.Origin) bool {
 	if f.opts.Origins == nil {
 		return o.Kind != origin.Untraceable
@@ -178,10 +183,11 @@ func (f *Forwarder) mayRepeat(ctx context.Context, o origin.Origin) bool {
 	return f.opts.Origins.Check(ctx, o) == nil
 }
 
-// dropWithdrawnKeyframe must be called before anything that can make the muxer send a still.
+// dropWithdrawnKeyframe makes the muxer forget its last keyframe if that may no longer be repeated.
+// It must be called before anything that can make the muxer send a still.
 func (c *connection) dropWithdrawnKeyframe(ctx context.Context) {
 	if c.mux.keyframe != nil && !c.mayRepeat(ctx, c.mux.keyframeOrigin) {
-		c.mux.keyframe, c.mux.frozen = nil, nil
+		c.mux.keyframe, c.mux.keyframeStill = nil, nil
 	}
 }
 
@@ -192,7 +198,7 @@ func (f *Forwarder) repeatableKeyframe(ctx context.Context, s *live.Stream) (liv
 		return live.Item{}, false
 	}
 	if item.Init.Track(media.Video) == nil {
-		return item, true // a moment of audio, which is not repeated
+		return item, true // without video, no still is made from the chunk
 	}
 	return item, f.mayRepeat(ctx, origin.OfStill(s.ID(), item.Init, item.Chunk))
 }

@@ -54,8 +54,8 @@ type muxer struct {
 	end            time.Duration // end of the latest chunk
 	audioEnd       time.Duration
 	videoEnd       time.Duration // in presentation time, so later than end if there are B-frames
-	keyframe       []byte        // the latest one; nil once it is withdrawn
-	keyframeOrigin origin.Origin
+	keyframe       []byte        // the latest one; nil once it must no longer be shown
+	keyframeOrigin origin.Origin // where it came from, which decides whether it may still be repeated
 	frameCount     int64         // video frames since the latest restart
 	frameTime      time.Duration // their total duration, without pauses
 	buf            []byte
@@ -65,11 +65,11 @@ type muxer struct {
 	audioShift  time.Duration // added to the audio's timestamps, on top of shift
 
 	// State of fill, which sends a still picture and silence while there is no media.
-	filling  bool
-	frozen   *still // made from keyframe when it is needed
-	shown    *still // nil while real video is sent
-	repeated int    // frames of the still since its keyframe
-	gapStart time.Duration
+	filling       bool
+	keyframeStill *still        // made from keyframe when it is needed
+	shown         *still        // the still that is being sent; nil while real video is sent
+	repeated      int           // frames of the still since its keyframe
+	gapStart      time.Duration // the value of end when filling began
 }
 
 // muxTrack is a track with its FLV format.
@@ -78,7 +78,7 @@ type muxTrack struct {
 	flvFormat
 	kind         rtmp.Type
 	sent         media.Codec // the parameters that the server has
-	reconfigured bool        // they have changed during the connection
+	reconfigured bool        // the parameters have changed during the connection
 }
 
 // write sends a chunk's frames as FLV tags. An item with Restart set is the first one, or follows a
@@ -92,7 +92,8 @@ func (m *muxer) write(item live.Item) error {
 		m.audioJoined = false
 	}
 	if item.Restart {
-		if m.frameCount > 0 { // the rate may change, so the old mean counts as one frame
+		// The frame rate may change, so start a new mean. The old mean stays in it as a single frame.
+		if m.frameCount > 0 {
 			m.frameTime, m.frameCount = m.frameInterval(), 1
 		}
 		if err := m.writeHeaders(item.Init); err != nil {
@@ -113,7 +114,7 @@ func (m *muxer) write(item live.Item) error {
 	// A still is being shown. Real video can resume only at a keyframe that comes after the still.
 	if track == m.video && m.shown != nil {
 		if !c.Independent || c.Start()+m.shift < max(m.videoEnd, m.start) {
-			return m.advance(end) // the still has replaced the frames that this one refers to
+			return m.advance(end) // skip this frame and continue the still
 		}
 		m.shown = nil
 		if err := m.writeConfig(track, track.Codec, c.Start()+m.shift); err != nil {
@@ -142,9 +143,10 @@ func (m *muxer) writeSamples(track *muxTrack, item live.Item, end time.Duration)
 			dts += m.audioShift
 			m.audioEnd = end + m.audioShift
 		} else {
-			m.videoEnd = max(m.videoEnd, end+pts-dts)
+			presentationEnd := end + pts - dts
+			m.videoEnd = max(m.videoEnd, presentationEnd)
 			if c.Independent {
-				m.keyframe, m.frozen = s.Payload, nil
+				m.keyframe, m.keyframeStill = s.Payload, nil
 				m.keyframeOrigin = origin.OfStill(m.stream, item.Init, c)
 			}
 		}

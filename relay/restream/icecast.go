@@ -36,13 +36,14 @@ func (f *Forwarder) publishIcecast(ctx context.Context, job *jobs.Job, stream *l
 		return jobs.NewError(reasonAudio, errors.New("the stream has no audio"))
 	}
 	mp3Only := strings.HasSuffix(strings.ToLower(u.Path), ".mp3")
+	// The tap supplies the stream's audio in a format for Icecast, and its current title.
 	tap, err := f.opts.Radio.Tap(job.Stream, track.Codec, mp3Only)
 	if err != nil {
 		return jobs.NewError(reasonAudio, err)
 	}
 	defer tap.Close()
 	client := icecastClient{url: u, password: t.Key, allowPrivate: t.Admin}
-	delivered := &delivery{job: job}
+	delivered := &delivery{job: job} // reports to the job how far the target is behind
 	conn, err := client.openSource(ctx, tap, delivered)
 	if err != nil {
 		return err

@@ -25,7 +25,8 @@ import (
 
 const (
 	icecastTimeout = 10 * time.Second
-	// finalStatusTimeout is how long the audio is held back after "100 Continue".
+	// finalStatusTimeout is how long to wait for a final status after "100 Continue". If none comes,
+	// the audio is sent anyway.
 	finalStatusTimeout = time.Second
 	maxReplyBytes      = 16 << 10
 )
@@ -55,7 +56,8 @@ func (s statusError) refusal() error {
 	return jobs.NewError(reasonMount, s)
 }
 
-// openSource returns a connection that accepts the audio.
+// openSource returns a connection that accepts the audio. tap describes that audio, and d watches the
+// connection to measure how far the server is behind.
 func (c icecastClient) openSource(ctx context.Context, tap *icecast.Tap, d *delivery) (*icecastConn, error) {
 	dialer := d.watch(fetch.Dialer(c.allowPrivate))
 	header := http.Header{

@@ -35,7 +35,7 @@ type Forwarder struct {
 	Capacity relay.Capacity
 
 	opts        Options
-	latestCard  chan encodedCard // empty while a card is being encoded
+	latestCard  chan encodedCard // the latest picture of a break's message; empty while one is being encoded
 	streams     relay.Lives
 	connections prometheus.Gauge
 	sentBytes   prometheus.Counter

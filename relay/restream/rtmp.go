@@ -51,7 +51,10 @@ func (f *Forwarder) publishRTMP(ctx context.Context, job *jobs.Job, stream *live
 	c := &connection{Forwarder: f, job: job, keepFrame: t.KeepFrame, privacy: t.Privacy, delivery: &delivery{job: job}}
 	c.watch(stream)
 	defer func() { c.viewer.Close() }()
-	dialer := c.delivery.watch(f.opts.Uplink.Watch(fetch.Dialer(t.Admin)))
+	allowPrivate := t.Admin // only an administrator's target may have a private address
+	// Uplink makes background uploads yield to this connection, and delivery measures how far the
+	// target is behind.
+	dialer := c.delivery.watch(f.opts.Uplink.Watch(fetch.Dialer(allowPrivate)))
 	client, err := rtmp.DialTarget(ctx, target, rtmp.Options{Dialer: dialer, TLS: u.Scheme == "rtmps"})
 	if err != nil {
 		return dialError(err)
@@ -82,16 +85,16 @@ type connection struct {
 	client   *rtmp.Client
 	delivery *delivery
 	mux      muxer
-	privacy  catalog.Privacy // see Target.Privacy
+	privacy  catalog.Privacy // if set, sending stops once the stream is less public than this
 
 	openedAt    time.Time
-	init        *media.Init // Init of the latest chunk
+	init        *media.Init // Init of the latest chunk; nil until media has been sent
 	lastMediaAt time.Time
 	skipCount   int // the viewer's skip count at the last check
 	lastSkipAt  time.Time
 
-	keepFrame      bool // never show a card, which is a picture of the break's message
-	paused         bool
+	keepFrame      bool // show the last keyframe instead of the break's message
+	paused         bool // the stream is on a break
 	breakCheckedAt time.Time
 	shownCard      encodedCard
 	nextCard       chan encodedCard // nil unless a card is being encoded
@@ -180,7 +183,7 @@ func (c *connection) watch(stream *live.Stream) {
 		c.viewer.Close()
 	}
 	o := live.ViewerOptions{MaxLag: maxLag, MaxBytes: maxQueueBytes}
-	if stream.Backlog(maxLag) < maxLag {
+	if stream.Backlog(maxLag) < maxLag { // less than maxLag of past media exists
 		o.Backlog = maxLag // the stream has only just begun, so send it from its start
 	}
 	c.stream, c.viewer = stream, stream.Watch(o)
@@ -227,7 +230,8 @@ func (c *connection) fillGap(ctx context.Context) error {
 	}
 	// Do not start filling during a short gap outside a break. Do not start either if c.viewer has
 	// queued media, which may have arrived while this process was stalled.
-	expectsMedia := !c.paused && gap < fillDelay || len(c.viewer.Ready()) > 0
+	isShortGap := !c.paused && gap < fillDelay
+	expectsMedia := isShortGap || len(c.viewer.Ready()) > 0
 	if !c.mux.filling && expectsMedia {
 		return nil
 	}
@@ -245,10 +249,10 @@ func (c *connection) checkBreak(ctx context.Context) {
 		return
 	}
 	if !c.paused && c.shownCard.still != nil {
-		return
+		return // the break is over, and its card stays until media arrives
 	}
 	if !c.paused || c.keepFrame {
-		spec.message = ""
+		spec.message = "" // show the last keyframe, or a blank card if there is none
 	}
 	spec.frameCount = c.mux.stillFrameCount()
 	video, ok := c.mux.video.Codec.(*codec.H264)

@@ -30,7 +30,8 @@ type Target struct {
 	Key    string `json:"key" narrow:"grant,off=paused"` // an RTMP key, which may end with a query, or an Icecast password
 	Paused bool   `json:"paused" narrow:"prefer=true"`
 	Admin  bool   `json:"admin" narrow:"none"` // an administrator entered it, so it may be a private address
-	// KeepFrame shows the last keyframe during a break. The message would change the encoding.
+	// KeepFrame shows the last keyframe during a break, instead of a picture of the break's message.
+	// That picture is encoded separately, so it changes the video's parameters.
 	KeepFrame bool `json:"keepFrame,omitempty" narrow:"prefer=false"`
 	// Privacy, if set, ends the restream as soon as the stream is restricted beyond it.
 	Privacy catalog.Privacy `json:"privacy,omitempty" narrow:"none"`
@@ -107,7 +108,7 @@ func (s Setting) View() (v View) {
 type FieldError = api.FieldError
 
 // Apply validates the request and returns the new setting. ownKey is the stream's own key, which no
-// target may use. The last argument is true if an administrator made the request, which allows
+// target may use. isAdmin is true if an administrator made the request, which allows
 // private addresses. The error is a *FieldError or wraps fetch.ErrForbidden.
 func (r Request) Apply(old Setting, ownKey string, isAdmin bool) (s Setting, err error) {
 	for i, in := range r.Targets {

@@ -46,7 +46,7 @@ type pacer struct {
 	// The following durations are on the stream's clock, and are reset at each restart.
 	firstStart, newestStart time.Duration // start of the first and of the newest chunk
 	position                time.Duration // playback position; chunks that start by then are due
-	lag                     time.Duration // the largest lag of any chunk behind the newest chunk
+	lag                     time.Duration // the most by which an arriving chunk has started before newestStart
 	advancedAt              time.Time     // when position was updated
 }
 
@@ -122,7 +122,8 @@ func (p *pacer) begin() {
 	p.restart = nil
 	p.firstStart, p.newestStart, p.position, p.lag = start, start, start, 0
 	p.fill()
-	// If less than startBuffer of media has arrived, start the clock early, which delays the first chunk.
+	// If less than startBuffer of media has arrived, put the position before the first chunk by the
+	// missing amount, which delays that chunk.
 	p.position, p.advancedAt = min(start, p.newestStart-p.startBuffer), time.Now()
 }
 

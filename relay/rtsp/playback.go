@@ -43,7 +43,8 @@ const (
 
 var errTracksChanged = errors.New("the stream's codecs changed") // RTSP cannot renegotiate
 
-// Playback sends one stream to one player. Its timeline continues across encoder reconnects.
+// Playback sends one stream to one player. Its timeline is the clock of the RTP timestamps. It starts
+// at 0 and continues across encoder reconnects, at which the stream's own clock may jump.
 type Playback struct {
 	output *Output
 	viewer relay.Request
@@ -73,7 +74,7 @@ func (t *track) timestamp(at time.Duration) uint32 {
 	rate := int64(t.media.Formats[0].ClockRate())
 	// Convert the whole seconds separately to avoid an overflow, and round the rest to the nearest tick.
 	wholeTicks := int64(at/time.Second) * rate
-	fractionTicks := (int64(at%time.Second)*rate + 5e8) / 1e9
+	fractionTicks := (int64(at%time.Second)*rate + int64(time.Second/2)) / int64(time.Second)
 	return t.baseTimestamp + uint32(wholeTicks+fractionTicks)
 }
 

@@ -19,7 +19,7 @@ const (
 	// The feed keeps the latest group of pictures (GOP) for new viewers. If the GOP exceeds these
 	// limits, it is discarded and new viewers wait for the next keyframe.
 	maxGOPDuration = 10 * time.Second
-	maxGOPPackets  = 8 << 20 / maxPayload
+	maxGOPPackets  = 8 << 20 / maxPayload // 8 MiB of full packets
 	// restartGap separates the timestamps before and after a discontinuity.
 	restartGap = 40 * time.Millisecond
 )
@@ -30,8 +30,9 @@ type frame struct {
 	kind     media.Kind
 	pts      time.Duration // presentation time on the feed's timeline
 	keyframe bool
-	epoch    media.Epoch // set for video frames only
-	segment  uint64      // likewise
+	// epoch and segment locate a video frame in the stream, for the access check of buffered video.
+	epoch    media.Epoch
+	segment  uint64
 	payloads [][]byte
 }
 
@@ -41,9 +42,9 @@ type feed struct {
 	stream *live.Stream
 	ctx    context.Context // parent of the sessions' contexts
 	cancel context.CancelFunc
-	refs   int // guarded by server.mu
+	refs   int // number of sessions, connected or not; guarded by server.mu
 
-	listenerFrames chan listenerFrame
+	listenerFrames chan listenerFrame // audio for the listeners, which are the sessions without video
 
 	// Owned by run.
 	init        *media.Init

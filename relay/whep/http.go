@@ -26,7 +26,7 @@ func (s *Server) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 	h := w.Header()
 	webrtc.SetHeaders(h, r, "POST, PATCH, DELETE")
 	name, sessionID, isSession := strings.Cut(strings.TrimPrefix(r.URL.Path, Prefix), "/")
-	method := http.MethodPost
+	method := http.MethodPost // the URL's main method
 	if isSession {
 		method = http.MethodDelete
 	}
@@ -138,7 +138,8 @@ func viewerRequest(r *http.Request, id media.LiveID) relay.Request {
 	if token, ok := strings.CutPrefix(r.Header.Get("Authorization"), "Bearer "); ok && m3u8.IsToken(token) {
 		request.Query = m3u8.TokenKey + "=" + token
 	}
-	// Shoal's player is already counted by the heartbeats that it sends to the REST API.
+	// Setting Transport makes the session count as a viewer. Shoal's player is already counted by the
+	// heartbeats that it sends to the REST API, and says so in the query.
 	if !r.URL.Query().Has("heartbeat") {
 		request.Transport = Transport
 	}

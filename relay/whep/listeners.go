@@ -27,7 +27,7 @@ const (
 type listenerFrame struct {
 	*frame
 	sessions []*session
-	isCrowd  bool
+	isCrowd  bool // there are at least minCrowd listeners
 }
 
 // countListeners returns the number of sessions without video.
@@ -57,7 +57,7 @@ func serveListeners(ctx context.Context, frames <-chan listenerFrame, send func(
 	for {
 		select {
 		case fr := <-frames:
-			if !waiting.accepts(fr.frame) {
+			if !waiting.accepts(fr.frame) { // the frame starts a new packet
 				flush()
 				sessions = fr.sessions
 				timeout.Reset(joinTimeout)
@@ -93,19 +93,20 @@ func sendToListeners(sessions []*session, fr *frame) {
 
 func writeToListeners(sessions []*session, fr *frame) {
 	now := time.Now()
-	var admitted *session // sessions with the same query have the same access
+	var admitted *session // the last session that passed the access check
 	for _, sess := range sessions {
 		if sess.kinds.video || sess.ctx.Err() != nil {
 			continue
 		}
-		// Skip the access check if the last session that passed it has the same query, and thus
-		// token.
+		// Sessions with the same query have the same token, and so the same access.
 		isAlreadyChecked := admitted != nil && admitted.request.Query == sess.request.Query
 		if !isAlreadyChecked && !sess.checkActive() {
 			continue
 		}
 		admitted = sess
 		if sess.startedAt.IsZero() {
+			// The first frame ties the session's clock to the feed's, for the sender reports. The first
+			// report is due after the short interval that video sessions use.
 			sess.startedAt, sess.startEdge = now, fr.pts
 			sess.nextReport = now.Add(reportInterval)
 		}

@@ -175,14 +175,16 @@ func (sess *session) send(f *frame) {
 	if sess.startedAt.IsZero() {
 		sess.startedAt, sess.startPTS, sess.startEdge = time.Now(), f.pts, f.pts
 	}
-	at := f.pts
-	elapsed := (f.pts - sess.startPTS) / catchUpSpeed // when the frame is due at the higher speed
-	isBehindLiveEdge := sess.startEdge+elapsed > f.pts
-	if isBehindLiveEdge {
+	// At the higher speed, the frame is due when elapsed has passed since playback started. The live
+	// edge (the stream's newest time) moves on by the same amount meanwhile.
+	elapsed := (f.pts - sess.startPTS) / catchUpSpeed
+	liveEdge := sess.startEdge + elapsed
+	at := f.pts // the timestamp with which the frame is sent
+	if f.pts < liveEdge {
 		if f.kind == media.Audio {
 			return
 		}
-		at = sess.startEdge + elapsed
+		at = liveEdge
 		_ = retry.Sleep(sess.ctx, time.Until(sess.startedAt.Add(elapsed)))
 	}
 	if sess.checkActive() {
