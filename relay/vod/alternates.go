@@ -53,7 +53,7 @@ func heightOf(recs []*sessionRecording, r media.RenditionID) (height int) {
 
 // rewindVariants lists the renditions that can be rewound as far as the main rendition. The others
 // are omitted, because a player that switched to a shorter playlist would lose its position. w is
-// the main rendition's window.
+// the main rendition's window, which holds its recent segments in memory.
 func (s *Server) rewindVariants(stream *live.Stream, w *live.Window, rewind Live) []m3u8.Variant {
 	variants := hls.Variants(stream, w, rewindPlaylistFile)
 	alternates := stream.Alternates()
@@ -67,16 +67,17 @@ func (s *Server) rewindVariants(stream *live.Stream, w *live.Window, rewind Live
 	oldestSegment := func(r media.RenditionID, w *live.Window) uint64 {
 		first := w.Retained()[0].Number
 		if hasRecording {
-			from, ok := rec.UnbrokenFrom(r)
-			if _, _, joins := rec.Find(r, w.Retained()[0].Init.Epoch, first); ok && joins {
-				return min(first, from)
+			afterLastGap, hasRendition := rec.UnbrokenFrom(r)
+			_, _, reachesWindow := rec.Find(r, w.Retained()[0].Init.Epoch, first)
+			if hasRendition && reachesWindow {
+				return min(first, afterLastGap)
 			}
 		}
 		return first
 	}
 	last := w.Last().Number
-	rewindSegments := uint64(rewind.Back / live.TargetDuration) // the length of the rewind window
-	rewindLimit := last - min(last, rewindSegments)             // its first segment; min prevents an underflow
+	rewindSegments := uint64(rewind.Back / live.TargetDuration) // how many segments viewers may rewind
+	rewindLimit := last - min(last, rewindSegments)             // the earliest of them; min prevents an underflow
 	latestStart := max(oldestSegment(media.Main, w), rewindLimit) + lateStartSegments
 	for _, r := range alternates {
 		if window := stream.Window(r); window != nil && oldestSegment(r, window) > latestStart {

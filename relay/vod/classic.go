@@ -56,9 +56,10 @@ func (s *Server) serveClassic(ex *exchange, res *resource) error {
 	key := cacheKey{res.kind, res.uuid, classicPrefix + string(res.rendition)}
 	const noETag = ""
 	text, err := s.classicText(ex, res, state, key, noETag, func() ([]byte, error) {
+		includeWithheld := w.Ended
 		p := m3u8.PartlessPlaylist{
 			Rendition: w.Rendition,
-			Segments:  s.recentSegments(state, w, state.Back, w.Ended),
+			Segments:  s.recentSegments(state, w, state.Back, includeWithheld),
 			Ended:     w.Ended,
 		}
 		return m3u8.AppendPartless(make([]byte, 0, 512+len(p.Segments)*120), &p), nil
@@ -78,6 +79,8 @@ func (s *Server) classicState(res *resource) (*classicState, error) {
 	}
 	state := &classicState{stream: stream, breaks: stream.Breaks()}
 	state.version = contentVersion{breaks: state.breaks.Version()}
+	// The gate can withhold a broadcast's start. The first allowed segments, in memory and in the
+	// recording, are therefore part of the version.
 	state.version.first[0], state.version.first[1] = relay.FirstSegment(s.gate, stream.ID())
 	for _, r := range stream.Renditions() {
 		w := hls.AdmittedWindow(s.gate, stream, r)
@@ -85,7 +88,7 @@ func (s *Server) classicState(res *resource) (*classicState, error) {
 		if w == nil || w.Dropped || !isRequested {
 			continue
 		}
-		w = state.breaks.FinishLastGroup(w)
+		w = state.breaks.FinishLastGroup(w) // a break ends the last group without a new keyframe
 		if merged := recentMerged(w); len(merged) > 0 {
 			state.windows = append(state.windows, w)
 			// The sum of the renditions' last segment numbers changes whenever any of them grows.
@@ -111,7 +114,8 @@ func recentMerged(w *live.Window) []live.MergedSegment {
 }
 
 // recentSegments returns a rendition's most recent segments and fillers, covering the given span.
-// If includeWithheld is set, the result includes entries that are not listed in the playlist yet.
+// After a long break, playlists withhold new segments until there are enough to fill a player's
+// buffer. If includeWithheld is set, the result includes those too.
 func (s *Server) recentSegments(state *classicState, w *live.Window, span time.Duration, includeWithheld bool) []live.MergedSegment {
 	rewind := state.Live
 	rewind.Back = span
@@ -127,10 +131,12 @@ func (s *Server) recentSegments(state *classicState, w *live.Window, span time.D
 func (s *Server) serveClassicHashes(ex *exchange, res *resource, state *classicState) error {
 	const recent, complete = "recent", "complete"
 	version := fmt.Sprintf("-%08x", crc32.ChecksumIEEE(fmt.Append(nil, state.version)))
-	// The placeholder ETag "older" makes another node return its recent list too, if the list has
-	// to be fetched from that node.
+	// If another node records the stream, the list is fetched from it with remoteETag. The made-up
+	// ETag "older" matches no version, so that node returns its recent list.
 	extent, remoteETag := complete, ""
-	if etag := ex.r.Header.Get("If-None-Match"); etag != "" && !strings.Contains(etag, version) {
+	etag := ex.r.Header.Get("If-None-Match")
+	hasOlderVersion := etag != "" && !strings.Contains(etag, version)
+	if hasOlderVersion {
 		extent, remoteETag = recent, `"older"`
 	}
 	text, err := s.classicText(ex, res, state, cacheKey{res.kind, res.uuid, extent}, remoteETag, func() ([]byte, error) {
@@ -142,7 +148,8 @@ func (s *Server) serveClassicHashes(ex *exchange, res *resource, state *classicS
 	if err != nil {
 		return err
 	}
-	return ex.serveText(&cachedText{text.gzipped, text.length, extent + version}, "application/json", privateRevalidate)
+	tagged := &cachedText{gzipped: text.gzipped, length: text.length, etag: extent + version}
+	return ex.serveText(tagged, "application/json", privateRevalidate)
 }
 
 // appendClassicHashes appends a JSON object with the hashes of the segments in the most recent span

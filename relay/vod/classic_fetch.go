@@ -24,10 +24,12 @@ const (
 	maxFetchedSize = 8 << 20
 )
 
-// classicText returns a classic playlist or hash list. If another node records the stream, the text
-// is fetched from that node once per version and shared by all admitted viewers. The etag argument
-// is sent to that node as If-None-Match. If the fetch fails, the render function builds the text
-// from the segments in memory.
+// classicText returns a classic playlist (one without low-latency parts), or the list of its
+// segments' hashes. If another node records the stream, the text is fetched from that node once per
+// version and shared by all admitted viewers. etag is sent to that node as If-None-Match. Otherwise,
+// or if the fetch fails, render builds the text from what this node has.
+//
+// On a cache miss, classicText first sets state.Live, the rewind settings that render needs.
 func (s *Server) classicText(
 	ex *exchange,
 	res *resource,
@@ -64,7 +66,8 @@ func (s *Server) classicText(
 // fetchText gets the requested playlist or hash list from the node that records a session. It
 // removes the viewer's token from the result, so that the result can be shared with other viewers.
 func (s *Server) fetchText(ex *exchange, session, etag string) (plain []byte, ok bool) {
-	// Pass panics with http.ErrAbortHandler if the response breaks off. Treat that as a failed fetch.
+	// s.cluster.Pass, which forwards the request to that node, panics with http.ErrAbortHandler if the
+	// response breaks off. Treat that as a failed fetch.
 	defer func() {
 		if p := recover(); p != nil {
 			if err, _ := p.(error); !errors.Is(err, http.ErrAbortHandler) {

@@ -23,7 +23,7 @@ type rewindState struct {
 	// stream is a weak pointer, so that it does not keep the stream's media in memory.
 	stream weak.Pointer[live.Stream]
 	Live
-	epoch  media.Epoch // a later epoch may belong to another broadcast
+	epoch  media.Epoch // identifies the encoder's connection; a later one may be another broadcast
 	logged bool        // a read error has been logged
 }
 
@@ -34,15 +34,17 @@ type rewindStates struct {
 	all map[media.LiveID]rewindState
 }
 
-// get returns the recording details of a stream's broadcast, and whether it can be rewound.
+// get returns the rewind settings of a stream's broadcast, and whether it can be rewound. Live.Back
+// is how far, and is 0 if rewind is off.
 func (r *rewindStates) get(s *live.Stream, epoch media.Epoch, library Library) (Live, bool) {
 	current, running := library.Live(string(s.ID()))
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	if running {
-		// When the entry changes, also remove the entries of streams that have been garbage
-		// collected.
-		if old, ok := r.all[s.ID()]; !ok || old.Live != current || old.epoch != epoch || old.stream.Value() != s {
+		old, ok := r.all[s.ID()]
+		hasChanged := !ok || old.Live != current || old.epoch != epoch || old.stream.Value() != s
+		if hasChanged {
+			// Use the occasion to remove the entries of streams that have been garbage collected.
 			maps.DeleteFunc(r.all, func(_ media.LiveID, old rewindState) bool { return old.stream.Value() == nil })
 			r.all[s.ID()] = rewindState{stream: weak.Make(s), Live: current, epoch: epoch}
 		}
@@ -50,7 +52,8 @@ func (r *rewindStates) get(s *live.Stream, epoch media.Epoch, library Library) (
 	}
 	// The broadcast has ended. Use the remembered settings if they belong to the same broadcast.
 	old, ok := r.all[s.ID()]
-	return old.Live, ok && old.stream.Value() == s && old.epoch == epoch && old.Back > 0
+	isSameBroadcast := ok && old.stream.Value() == s && old.epoch == epoch
+	return old.Live, isSameBroadcast && old.Back > 0
 }
 
 // shouldLog reports whether to log that a stream's recording is unreadable. It returns true once
@@ -98,7 +101,7 @@ func (s *Server) rewindableStream(res *resource, r media.RenditionID) (*live.Str
 
 // remoteRewindSession returns the session (the ID of the recording) of a rewindable stream if that
 // recording is not on this node, and otherwise "". It also returns "" for a stream with a safety
-// delay, so that rewind requests for such a stream are not forwarded.
+// delay, because a node that delays a stream must not serve the playlists of other nodes.
 func (s *Server) remoteRewindSession(res *resource) (session string) {
 	rewind, ok := s.library.Live(res.uuid)
 	if !ok || rewind.Back <= 0 || rewind.Delayed {
@@ -146,12 +149,14 @@ func (s *Server) serveRewind(ex *exchange, res *resource) error {
 	if err != nil {
 		return err
 	}
-	merged := w.Merged()
+	merged := w.Merged() // the segments in memory, joined from keyframe to keyframe
 	kept := s.firstKept(stream.ID())
 	if len(merged) == 0 || w.Dropped || merged[len(merged)-1].First < kept {
 		return noMediaYet
 	}
 	version := contentVersion{sessions: rewind.Session, segments: merged[len(merged)-1].End(), ended: w.Ended}
+	// The gate can withhold a broadcast's start. The first allowed segments, in memory and in the
+	// recording, are therefore part of the version.
 	version.first[0], version.first[1] = relay.FirstSegment(s.gate, stream.ID())
 	text, err := s.cache.getOrRender(cacheKey{res.kind, res.uuid, string(res.rendition)}, version, func() ([]byte, error) {
 		p := s.rewindPlaylist(stream, w, rewind)

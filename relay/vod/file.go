@@ -54,7 +54,8 @@ func (s *Server) serveFile(ex *exchange, res *resource) error {
 			run, ok = rec.Run(res.run)
 		}
 		if ok {
-			return ex.serveRun(rec, run, "", 0, wholeFile)
+			const noName, offset = "", 0
+			return ex.serveRun(rec, run, noName, offset, wholeFile)
 		}
 	}
 	return errNoFile
@@ -63,9 +64,9 @@ func (s *Server) serveFile(ex *exchange, res *resource) error {
 // wholeFile is the size that selects a whole file instead of a byte range.
 const wholeFile = -1
 
-// serveRun responds with a byte range of a recorded file, given as an offset and a size. The name
-// identifies the requested resource. If the size is negative (wholeFile), it sends the whole file.
-// Recorded bytes never change, so the session, name and size form the ETag.
+// serveRun responds with a byte range of a recorded file, given as an offset and a size. If the size
+// is negative (wholeFile), it sends the whole file. Recorded bytes never change, so the session, name
+// and size form the ETag. name is used for nothing else, and the run's name replaces it for wholeFile.
 func (ex *exchange) serveRun(rec *sessionRecording, run recording.Run, name string, offset, size int64) error {
 	if rec.IsRemote() {
 		return ex.serveRemoteRun(rec, run, name, offset, size)

@@ -12,7 +12,11 @@ import (
 	"shoal/internal/storage/recording"
 )
 
-// spansRuns reports whether a merged segment is stored in more than one run (recorded file).
+// This file lists the segments of a replay's media playlist. A run is a recorded file with
+// consecutive segments of one rendition. A merged segment joins the segments from one keyframe to
+// the next, so that a player can start at each entry.
+
+// spansRuns reports whether a merged segment is stored in more than one run.
 func spansRuns(m recording.Merged) bool { return m[0].Run.Name != m[len(m)-1].Run.Name }
 
 // locate returns the file and offset under which a replay lists a merged segment. A byte range
@@ -20,7 +24,8 @@ func spansRuns(m recording.Merged) bool { return m[0].Run.Name != m[len(m)-1].Ru
 // returned name is only a prefix; see m3u8.File.
 func locate(uuid string, rec *sessionRecording, m recording.Merged, isTS bool) (file string, offset int64) {
 	run := m[0].Run
-	switch prefix := retimedPrefix(uuid, rec.Shift(run)); {
+	prefix := retimedPrefix(uuid, rec.Shift(run)) // "" unless a trim has shifted the timestamps
+	switch {
 	case isTS:
 		return prefix + m3u8.TSPrefix(run.Rendition, run.Epoch), 0
 	case spansRuns(m):
@@ -63,9 +68,9 @@ type fileList struct {
 	previousInit []byte               // the init segment of the last file
 }
 
-// add lists one keyframe interval. timeline holds the segments that determine its timing. For an
-// alternate (a lower quality), they come from the main rendition. own holds the requested
-// rendition's segments for the same period, and runs all of that rendition's runs.
+// add lists one keyframe interval. own holds the requested rendition's segments for it, or nil if
+// that rendition lacks them. timeline holds the segments that determine its timing, which for an
+// alternate (a lower quality) are the main rendition's. runs holds all of the requested rendition's runs.
 func (l *fileList) add(rec *sessionRecording, runs []recording.Run, timeline, own recording.Merged) error {
 	first := &timeline[0]
 	continues := len(l.files) > 0 && (first.Follows(&l.previous) || isSeamless(rec, &l.previous, first))

@@ -56,8 +56,8 @@ func (s *Server) servePlaylist(ex *exchange, res *resource) error {
 }
 
 // tsSuffix returns the suffix for the names of a replay's MPEG-TS segments: m3u8.MirrorSuffix if
-// the request has m3u8.MirrorQuery, and otherwise "". Private videos have no mirrors, and get no
-// suffix.
+// the request has m3u8.MirrorQuery, and otherwise "". A request with a token is for a private video,
+// which has no mirrors and gets no suffix.
 func (ex *exchange) tsSuffix() string {
 	if ex.token == "" && m3u8.HasMirrorQuery(ex.r.URL.RawQuery) {
 		return m3u8.MirrorSuffix
@@ -80,7 +80,9 @@ func versionOf(recs []*sessionRecording, renditions ...media.RenditionID) (versi
 	return version
 }
 
-// renderVOD renders a replay's media playlist. It returns errNoVideo if there is nothing to list.
+// renderVOD renders a replay's media playlist. longest is the longest segment of the other
+// renditions, with which this one shares its target duration. renderVOD returns errNoVideo if there
+// is nothing to list.
 func renderVOD(files []m3u8.File, longest time.Duration) ([]byte, error) {
 	segmentCount, maxNameLength := 0, 0
 	for i := range files {
@@ -98,12 +100,13 @@ func renderVOD(files []m3u8.File, longest time.Duration) ([]byte, error) {
 // serveMaster responds with a replay's multivariant playlist. It is short, so it is rendered for
 // each request.
 func (s *Server) serveMaster(ex *exchange, res *resource) error {
+	// missingErr is set if this node's recordings are incomplete. errUnavailable must be sent if no
+	// other node answers. With any other value, the recordings that are here may be served.
 	video, recs, missingErr, err := s.localRecordings(res)
 	if err != nil {
 		return err
 	}
 	steering := s.steeringInfo(ex, res, steeringFile(res.uuid), video.Recordings)
-	// This node lacks some of the recordings, so try to get the playlist from a node that has them.
 	if missingErr != nil {
 		if done, err := s.serveRemoteMaster(ex, steering, video.Recordings); done {
 			return err
@@ -149,7 +152,7 @@ func mp4Variant(v m3u8.Variant) m3u8.Variant {
 }
 
 // renditions returns the renditions found in any of the recordings, with main first and audio last.
-// It leaves out the languages.
+// It leaves out the languages, which are the renditions with interpreters' audio.
 func renditions(recs []*sessionRecording) (all []media.RenditionID) {
 	for _, rec := range recs {
 		for _, r := range rec.Renditions() {

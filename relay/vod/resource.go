@@ -80,7 +80,9 @@ func retimedPrefix(uuid string, shift time.Duration) string {
 
 const initName = "init"
 
-// resource is a parsed request path. The file that it names has not been looked up yet.
+// resource is a parsed request path. The file that it names has not been looked up yet. A "recorded
+// file" is a run: stored consecutive segments of one rendition. A "single file" is a whole replay
+// as one MP4 or MP3 file, which is generated on request.
 type resource struct {
 	kind        kind
 	uuid        string

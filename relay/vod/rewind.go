@@ -29,8 +29,8 @@ const indexBatchSize = 128
 func (s *Server) rewindPlaylist(stream *live.Stream, w *live.Window, rewind Live) *m3u8.PartlessPlaylist {
 	merged := w.Merged()
 	oldest := merged[0]
-	// Read further back than the rewind window, because the oldest group and its keyframe may start
-	// well before the window.
+	// Read further back than viewers may rewind (rewind.Back), because the oldest group and its
+	// keyframe may start well before that point.
 	span := rewind.Back + 3*live.MaxGroupSegments*live.TargetDuration
 	mainSegments := s.earlierSegments(stream, media.Main, rewind, oldest.Segment, span)
 	renditionSegments := mainSegments
@@ -44,12 +44,12 @@ func (s *Server) rewindPlaylist(stream *live.Stream, w *live.Window, rewind Live
 		if m == nil || oldest.Sequence == 0 { // the rendition lacks the group, or no number is left
 			break
 		}
-		// Alternates number their own init segments.
+		// g comes from the main rendition, but another rendition may number its init segments differently.
 		g.Sequence, g.InitIndex = oldest.Sequence-1, m.Init.Index
 		oldest = live.MergedSegment{Group: g, Segment: m}
 		merged = append(merged, oldest)
 	}
-	// Keep only the n newest groups, which fill the rewind window, and put them back in playing order.
+	// Keep only the n newest groups, which cover rewind.Back, and put them back in playing order.
 	n := 0
 	for remaining := rewind.Back; n < len(merged) && remaining > 0; n++ {
 		remaining -= merged[n].Duration
@@ -68,7 +68,8 @@ func regroup(segments []*media.Segment) []live.Group {
 		case n > 0 && groups[n-1].Accepts(s):
 			groups[n-1].Count++
 		case n > 0 || s.Independent || i >= live.MaxGroupSegments-1:
-			// The first group starts at a keyframe, or where any earlier group must have ended.
+			// Start a new group. The first one waits for a keyframe, or until so many segments have
+			// been skipped that any earlier group must be full.
 			groups = append(groups, live.Group{
 				Epoch: s.Init.Epoch, First: s.Number, Count: 1, Extensible: live.IsExtensible(s, find),
 				InitEpoch: s.Init.Epoch, InitIndex: s.Init.Index,
@@ -120,10 +121,10 @@ func (s *Server) earlierSegments(
 
 // backwardCollector collects segments from newest to oldest.
 type backwardCollector struct {
-	remaining    time.Duration // duration still to collect
-	firstAllowed uint64        // lowest number that may be read from a recording
-	oldest       *media.Segment
-	found        []*media.Segment
+	remaining    time.Duration    // duration still to collect
+	firstAllowed uint64           // lowest number that may be read from a recording
+	oldest       *media.Segment   // the last of found, or at first the segment that they all precede
+	found        []*media.Segment // newest first
 }
 
 // add collects the segment that precedes b.oldest, and derives its discontinuity sequence number.
@@ -133,6 +134,7 @@ func (b *backwardCollector) add(seg media.Segment) {
 	if len(b.found) > 0 && seg.Init.Epoch == b.oldest.Init.Epoch && seg.Init.Index == b.oldest.Init.Index {
 		b.oldest.Discontinuity = false // it was recorded after a gap that has been filled
 	}
+	// The sequence number counts the discontinuities so far, so it is one less before a discontinuity.
 	seg.DiscontinuitySequence = b.oldest.DiscontinuitySequence
 	if b.oldest.Discontinuity && seg.DiscontinuitySequence > 0 {
 		seg.DiscontinuitySequence--

@@ -28,6 +28,7 @@ const rewindMargin = 2 * time.Minute
 // serveSegment responds with a segment or init segment, requested by the name that it had in
 // memory. If no local recording has it, the request is forwarded to a node that may.
 func (s *Server) serveSegment(ex *exchange, res *resource) error {
+	// The gate (access check) can withhold the earlier part of a broadcast.
 	_, firstAllowed := relay.FirstSegment(s.gate, media.LiveID(res.uuid))
 	withheld := res.kind == segmentKind && res.name.Number < firstAllowed
 	sources := s.segmentSources(res, withheld)
@@ -67,10 +68,11 @@ func (s *Server) serveSegment(ex *exchange, res *resource) error {
 		if !ok {
 			continue
 		}
-		if res.name.IsOriginal() {
+		if res.name.IsOriginal() { // the recorded bytes, as opposed to MPEG-TS or a filler made from them
 			return ex.serveMerged(rec, merged, res.name.String())
 		}
-		if res.name.Filler == 0 || s.hasFiller(res) {
+		isFiller := res.name.Filler != 0
+		if !isFiller || s.hasFiller(res) {
 			return s.serveDerived(ex, res, rec)
 		}
 		// This node does not know the break that the filler covers. The ingest node may, so try to
@@ -123,7 +125,7 @@ func findServable(rec *sessionRecording, res *resource, since time.Time) (record
 		return nil, false
 	}
 	// A filler is generated from the segment before its break, but is listed later than that
-	// segment, so its offset is added to the date.
+	// segment. res.name.Filler numbers the fillers of a break, and is 0 for any other segment.
 	listedAt := merged[0].Date.Add(time.Duration(res.name.Filler) * live.FillerDuration)
 	if listedAt.Before(since) {
 		return nil, false

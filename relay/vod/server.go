@@ -33,7 +33,7 @@ type Server struct {
 	captions CaptionLister // may be nil
 	pacer    DownloadPacer // may be nil
 	tagger   Tagger        // may be nil
-	upgraded func() bool   // may be nil
+	upgraded func() bool   // may be nil; see hasWebVideos
 
 	deriver *hls.Deriver
 	cache   *playlistCache
@@ -294,7 +294,7 @@ func (s *Server) localRecordings(res *resource) (video Video, recs []*sessionRec
 // sessionRecording is an open recording together with its session ID.
 type sessionRecording struct {
 	*recording.Recording
-	session string // session ID plus the version of its trim, for cache keys and ETags
+	session string // the session ID plus a version that changes with each trim, for cache keys and ETags
 }
 
 func (s *Server) open(session string) (*sessionRecording, error) {

@@ -11,6 +11,11 @@ import (
 	"shoal/relay/hls"
 )
 
+// Content steering lets a player switch between the nodes that serve a video. Each such node is a
+// pathway in the multivariant playlist, and the steering manifest ranks them. A session is the
+// recording of one broadcast. cluster.Pass forwards a request to a node that has the given sessions,
+// and reports whether that node has answered.
+
 // sessions returns the recorded sessions behind a resource. A video may have several, and a running
 // stream has one.
 func (s *Server) sessions(res *resource) []string {
@@ -24,8 +29,8 @@ func (s *Server) sessions(res *resource) []string {
 	return video.Recordings
 }
 
-// steeringInfo returns the input of content steering (an hls.SteeringInput) for the sessions'
-// recordings. manifestFile is the name of the steering manifest.
+// steeringInfo returns the input of content steering for the sessions' recordings. Its Holds function
+// reports whether a pathway's node has them. manifestFile is the name of the steering manifest.
 func (s *Server) steeringInfo(ex *exchange, res *resource, manifestFile string, sessions []string) *hls.SteeringInput {
 	var holders []string
 	var lookedUp, hasLocalCopy bool
@@ -76,7 +81,8 @@ func (s *Server) serveSteered(ex *exchange, steering *hls.SteeringInput, playlis
 
 // serveRemoteMaster gets the multivariant playlist from a node that has the recordings, and adds
 // this node's pathways. Without steering, it proxies the request and returns errForwarded, which
-// tells the caller not to write a response. The boolean result is false if no node can answer.
+// tells the caller not to write a response. done is false if no node can answer, and the caller must
+// then ignore err.
 func (s *Server) serveRemoteMaster(ex *exchange, steering *hls.SteeringInput, sessions []string) (done bool, err error) {
 	if forward.IsForwarded(ex.r) || !s.steer.Steers(steering) {
 		return s.cluster.Pass(ex.w, ex.r, sessions), errForwarded

@@ -148,12 +148,14 @@ func (t *torrentServer) writeTorrent(ex *exchange, res *resource, mp4 *recording
 	// A failed write cancels the request's context, which ends the loop.
 	ctx := ex.r.Context()
 	_, _ = io.WriteString(ex.w, head)
-	// With this reader, collecting a web video's index stops when the client leaves.
+	// Reading the MP4 file may first require building its index, which can take minutes.
+	// keepAliveReader stops that work when the client leaves.
 	open := func() io.ReadSeekCloser {
 		return &keepAliveReader{Reader: mp4.Open(), ctx: ctx, delay: keepAliveInterval}
 	}
 	for sentHashes := ""; len(sentHashes) < hashBytes; {
 		_ = http.NewResponseController(ex.w).Flush()
+		// extend returns sentHashes with at least one more hash appended.
 		sums, err := t.hasher.extend(ctx, file, sentHashes, open)
 		if err != nil {
 			if ctx.Err() == nil {
