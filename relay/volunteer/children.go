@@ -18,6 +18,9 @@ import (
 	"shoal/relay/volunteer/link"
 )
 
+// Relays pass streams on to each other along a tree. This file serves this relay's children in that
+// tree. The primary node, the first cluster node that the relay connected to, assigns them.
+
 const (
 	// admissionDelay is how long a connection from an unknown relay is kept before it is rejected.
 	// The connection may arrive before the directive (see link.Directive) that assigns that relay
@@ -84,7 +87,7 @@ func (r *Relay) acceptChildren(ctx context.Context, listener *quic.Listener) {
 // disconnects the child once it is no longer assigned.
 func (r *Relay) serveChild(ctx context.Context, conn link.Conn) {
 	defer conn.Close(link.CodeNoError, "the cluster has not assigned this relay")
-	gate := childGate{r, link.PeerID(conn.ConnectionState().TLS)}
+	gate := childGate{Relay: r, id: link.PeerID(conn.ConnectionState().TLS)}
 	if !gate.isAssigned() {
 		// The directive that assigns this child may still be on its way, so wait and check again.
 		if retry.Sleep(ctx, admissionDelay) != nil || !gate.isAssigned() {
@@ -117,7 +120,10 @@ func (r *Relay) acceptChildRequests(conn link.Conn, gate childGate) {
 		if !limit.Allow() {
 			conn.Reject(errFlood)
 		}
-		r.tasks.Go(func() { r.Streams.ServeGuest(gate.id, limitedConn{stream, conn.Context(), r}, gate, conn.Reject) })
+		r.tasks.Go(func() {
+			throttled := limitedConn{Conn: stream, ctx: conn.Context(), relay: r}
+			r.Streams.ServeGuest(gate.id, throttled, gate, conn.Reject)
+		})
 	}
 }
 

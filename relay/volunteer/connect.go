@@ -41,7 +41,7 @@ type node struct {
 	conn      link.Conn
 	control   *rpc.Conn
 	directive link.Directive            // guarded by Relay.mu
-	media     atomic.Pointer[link.Conn] // the connection with link.MediaALPN, or nil
+	media     atomic.Pointer[link.Conn] // a second connection, over TCP, for media; nil if there is none
 }
 
 func (n *node) stream(id media.LiveID) (link.Stream, bool) {
@@ -193,7 +193,7 @@ func (r *Relay) readDirectives(n *node, config *tls.Config) error {
 	for {
 		r.forgetWithdrawn()
 		listed := n.directive.Streams
-		r.declareCaptions(listed)
+		r.declareCaptions(listed) // copies these streams' caption languages from the current directive
 		d, err := link.ReadMessage(n.conn, n.control, link.ParseDirective)
 		if err != nil {
 			return err

@@ -26,9 +26,9 @@ import (
 
 const (
 	probeInterval = 30 * time.Second
-	// externalTTL is how long links share one answer from a STUN server. It is shorter than any
+	// seenTTL is how long links share one answer from a STUN server. It is shorter than any
 	// router's UDP timeout.
-	externalTTL    = 10 * time.Second
+	seenTTL        = 10 * time.Second
 	resolveTimeout = time.Second
 	maxSTUNServers = 8
 )
@@ -43,7 +43,7 @@ type viewerPort struct {
 	mu         sync.Mutex
 	mapping    *portmap.Mapping // nil until the router has been asked
 	ipv4, ipv6 string           // see link.Reachability
-	external   struct {         // the last answer that a link got
+	lastSeen   struct {         // the last result of seenAddress
 		stunURI string
 		addr    netip.AddrPort
 		at      time.Time
@@ -55,7 +55,8 @@ func newViewerPort(r *Relay) *viewerPort {
 }
 
 // externalPorts returns the ports of the router that may lead to the relay. These are the port that
-// a STUN server has seen, the one that the router has granted, and one forwarded by hand.
+// a STUN server has seen, the one that the router has granted, and the relay's own port number,
+// in case that was forwarded by hand.
 func (p *viewerPort) externalPorts(seen netip.AddrPort) []uint16 {
 	ports := []uint16{seen.Port(), p.Number()}
 	if granted := p.granted(); granted.Port() != 0 && seen.Addr().Is4() {
@@ -90,18 +91,18 @@ func (p *viewerPort) candidates(ctx context.Context, n *node, stunURI string) (a
 }
 
 // seenAddress returns the IPv4 address and port from which a node's STUN server sees the relay's
-// packets. The result is invalid if the lookup fails. Links share one answer for externalTTL.
+// packets. The result is invalid if the lookup fails. Links share one answer for seenTTL.
 func (p *viewerPort) seenAddress(ctx context.Context, n *node, stunURI string) netip.AddrPort {
 	answer, _, _ := p.lookups.Do(stunURI, func() (any, error) {
 		p.mu.Lock()
-		last := p.external
+		last := p.lastSeen
 		p.mu.Unlock()
-		if last.stunURI != stunURI || !last.addr.IsValid() || time.Since(last.at) > externalTTL {
+		if last.stunURI != stunURI || !last.addr.IsValid() || time.Since(last.at) > seenTTL {
 			// After a failed lookup the address is invalid, so the next call tries again.
 			last.addr, _, _ = p.Lookup(ctx, p.stunServers(ctx, n, stunURI, "ip4"))
 			last.stunURI, last.at = stunURI, time.Now()
 			p.mu.Lock()
-			p.external = last
+			p.lastSeen = last
 			p.mu.Unlock()
 		}
 		return last.addr, nil
@@ -127,9 +128,9 @@ func (p *viewerPort) stunServers(ctx context.Context, n *node, stunURI, family s
 	resolve(uri.Host)
 	if len(servers) == 0 {
 		p.relay.mu.Lock()
-		self := slices.DeleteFunc(slices.Clone(n.directive.Nodes), func(other link.Peer) bool { return other.ID != n.id })
+		sameNode := slices.DeleteFunc(slices.Clone(n.directive.Nodes), func(other link.Peer) bool { return other.ID != n.id })
 		p.relay.mu.Unlock()
-		for _, address := range p.relay.allAddresses(self) {
+		for _, address := range p.relay.allAddresses(sameNode) {
 			host, _, _ := net.SplitHostPort(address)
 			resolve(host)
 		}
@@ -145,7 +146,7 @@ func (p *viewerPort) keepMapped(ctx context.Context) {
 		p.mapping = &m
 		p.mu.Unlock()
 		switch log := p.relay.opts.Log; {
-		case previous != nil && previous.External == m.External:
+		case previous != nil && previous.External == m.External: // unchanged, so log nothing
 		case m.Err != nil:
 			log.Warn("the router did not forward the relay's port; retrying", "port", p.Number(), "error", m.Err)
 		default:
@@ -198,8 +199,9 @@ func (p *viewerPort) keepProbing(ctx context.Context) {
 func (p *viewerPort) probe(ctx context.Context, probers []prober, family string) string {
 	for _, via := range probers {
 		seen, server, ok := p.Lookup(ctx, p.stunServers(ctx, via.node, via.stunURI, family))
-		network := netip.PrefixFrom(seen.Addr(), min(seen.Addr().BitLen(), 64))
-		if !ok || !nodes.IsPublic(seen.Addr()) || network.Contains(server.Addr()) {
+		// The relay's own network is its public IPv4 address, or its IPv6 /64.
+		ownNetwork := netip.PrefixFrom(seen.Addr(), min(seen.Addr().BitLen(), 64))
+		if !ok || !nodes.IsPublic(seen.Addr()) || ownNetwork.Contains(server.Addr()) {
 			continue // this node does not answer, or is on the relay's own network
 		}
 		if p.Probe(ctx, server, p.externalPorts(seen)) {
@@ -228,7 +230,7 @@ func (p *viewerPort) describeRouter(s *Status) {
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	switch m := p.mapping; {
-	case !p.relay.opts.MapPort:
+	case !p.relay.opts.MapPort: // s.Router stays "off"
 	case m == nil:
 		s.Router = "asking"
 	case m.Err != nil:

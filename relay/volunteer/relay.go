@@ -75,7 +75,7 @@ type Relay struct {
 	parents       *parents
 	captions      *livecaptions.Feeds
 	port          *viewerPort  // nil without Options.ViewerConn
-	load          atomic.Int32 // see measureLoad
+	load          atomic.Int32 // the process's CPU load in percent; see measureLoad
 	children      sync.Map     // connected child relays: a link.Conn for each relay ID
 
 	swarmCount, remoteViewers atomic.Int64
@@ -92,9 +92,11 @@ func New(o Options) *Relay {
 	if o.WebURLs == nil {
 		o.WebURLs = func([]string) []string { return nil }
 	}
+	bytesPerSecond := o.UploadLimit / 8
+	burstBytes := int(min(bytesPerSecond*burstSeconds, 1<<30)) // must fit a 32-bit int
 	r := &Relay{
 		opts: o, transport: newTransport(o.Conn), audience: audience.New(audience.DefaultConfig(), prometheus.NewRegistry()),
-		uploadLimiter: rate.NewLimiter(rate.Limit(o.UploadLimit/8), int(min(o.UploadLimit/8*burstSeconds, 1<<30))),
+		uploadLimiter: rate.NewLimiter(rate.Limit(bytesPerSecond), burstBytes),
 	}
 	if o.ViewerConn != nil {
 		r.port = newViewerPort(r)
@@ -121,7 +123,7 @@ func (r *Relay) Run(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
-	listenConfig, err := r.opts.Invitation.Secret.TLS("") // serveChild checks the ID
+	listenConfig, err := r.opts.Invitation.Secret.TLS("") // accepts any key; serveChild checks the child's ID
 	if err != nil {
 		return err
 	}
@@ -169,14 +171,17 @@ func (r *Relay) Admit(id media.LiveID, _ string) relay.Verdict {
 
 var _ relay.FullGate = (*Relay)(nil)
 
-// AdmitEpoch implements relay.WindowGate. The site checks the epoch of everything that it sends to
-// a relay, and withdraws older media by raising the first segment.
+// AdmitEpoch implements relay.WindowGate. It admits every epoch (encoder connection) of a listed
+// stream, because the nodes check the epoch of all that they send. They withdraw older media through
+// FirstSegment instead.
 func (r *Relay) AdmitEpoch(id media.LiveID, _ media.Epoch, _ bool) bool {
 	_, ok := r.stream(id)
 	return ok
 }
 
-// FirstKept implements relay.RewindGate. A relay offers no rewinding, but it builds fillers.
+// FirstKept implements relay.RewindGate. It returns the first segment after the last talk that must
+// not be recorded. A relay offers no rewinding, but it fills breaks by repeating a frame, which must
+// not come from an earlier segment. For an unknown stream, the result excludes every segment.
 func (r *Relay) FirstKept(id media.LiveID) uint64 {
 	s, ok := r.stream(id)
 	if !ok {
@@ -185,7 +190,7 @@ func (r *Relay) FirstKept(id media.LiveID) uint64 {
 	return s.FirstKept
 }
 
-// FirstSegment implements relay.SegmentGate.
+// FirstSegment implements relay.SegmentGate. It returns the lowest segment number that may be served.
 func (r *Relay) FirstSegment(id media.LiveID) (buffered, recorded uint64) {
 	s, _ := r.stream(id)
 	return s.First, s.First

@@ -48,7 +48,8 @@ func (r *Relay) linkAPI(bitRate int) *pion.API {
 	// and 1% loss, it would carry only 1.5 Mbit/s. The congestion window is therefore never smaller
 	// than a third of a second of the stream. That is safe because the stream's own rate limits
 	// what is sent, and a viewer closes a link that cannot keep up.
-	window := uint32(min(max(bitRate/8/3, minWindow), maxWindow))
+	bytesPerSecond := bitRate / 8
+	window := uint32(min(max(bytesPerSecond/3, minWindow), maxWindow))
 	s.SetSCTPMinCwnd(window)
 	s.SetSCTPFastRtxWnd(window / 4)
 	s.EnableSCTPZeroChecksum(true) // DTLS already protects each packet (RFC 9653)
@@ -94,12 +95,16 @@ func (r *Relay) runSwarm(n *node, stream net.Conn) error {
 	if _, err := r.Streams.Follow(ctx, join.Stream); err != nil {
 		return err
 	}
+	// Slots gives each swarm an equal share of the upload bandwidth. Admit lowers that number of slots
+	// to what the CPU allows, given how many are in use.
 	o := meshpeer.RelayOptions{
-		LinkAPI:   func() *pion.API { return r.linkAPI(r.bitRate(join)) },
-		Admit:     func(used int) int { return cpuSlots(used, int(r.load.Load()), runtime.GOMAXPROCS(0)) },
-		Fetch:     func(ctx context.Context, p wire.Part) ([]byte, error) { return r.awaitPart(ctx, join.Stream, p.Name) },
-		Slots:     func() int { return link.Slots(r.meshBudget()/r.swarmCount.Load(), r.bitRate(join)) },
-		Intercept: func(h scheduler.Host) scheduler.Host { return &meter{h, r, map[wire.PeerID]bool{}} },
+		LinkAPI: func() *pion.API { return r.linkAPI(r.bitRate(join)) },
+		Admit:   func(used int) int { return cpuSlots(used, int(r.load.Load()), runtime.GOMAXPROCS(0)) },
+		Fetch:   func(ctx context.Context, p wire.Part) ([]byte, error) { return r.awaitPart(ctx, join.Stream, p.Name) },
+		Slots:   func() int { return link.Slots(r.meshBudget()/r.swarmCount.Load(), r.bitRate(join)) },
+		Intercept: func(h scheduler.Host) scheduler.Host {
+			return &meter{Host: h, relay: r, served: map[wire.PeerID]bool{}}
+		},
 	}
 	if r.port != nil {
 		o.Candidates = func(stunURI string) []netip.AddrPort { return r.port.candidates(ctx, n, stunURI) }
@@ -160,7 +165,7 @@ func (r *Relay) awaitPart(ctx context.Context, id media.LiveID, file string) ([]
 }
 
 // meter counts a swarm's viewers and bytes, and enforces the upload limit regardless of how many
-// children the node assigns.
+// viewers the node assigns.
 type meter struct {
 	scheduler.Host
 	relay  *Relay

@@ -33,14 +33,15 @@ type setting struct {
 	Relays []invitedRelay `json:"relays" narrow:"grant,fewer"`
 }
 
-// Declaration declares which values of the setting are narrower.
+// Declaration declares which of two values of the setting grants less access: the one with fewer
+// relays. The "narrow" struct tags express that rule; see package narrow.
 var Declaration = siteconfig.Declare[setting](settingName)
 
 type invitedRelay struct {
 	ID      string    `json:"id" narrow:"id"`
 	Name    string    `json:"name" narrow:"none"`
 	Created time.Time `json:"created" narrow:"none"`
-	AddedBy int64     `json:"addedBy,omitempty" narrow:"none"` // see grants.Grant.Author
+	AddedBy int64     `json:"addedBy,omitempty" narrow:"none"` // ID of the user who created the invitation
 }
 
 func (s *setting) has(id string) bool {

@@ -14,6 +14,11 @@ import (
 // A swarm is the set of viewers who share one rendition with each other. If they cannot upload
 // enough, the node recruits volunteers' relays to join the swarm. A session is the node's
 // connection to one relay.
+//
+// Need.Copies is how many copies of the stream the node itself uploads to a swarm, one for each
+// viewer that a relay could take over. A relay's bandwidth is counted in slots. The stream is split
+// over wire.Trees distribution trees and a viewer takes a slot in each, so slots divided by
+// wire.Trees gives viewers.
 
 const (
 	// recruitInterval gives newly added relays time to get children before their swarm gets more
@@ -53,8 +58,9 @@ func (p *Pool) recruitFor(need mesh.Need, sessions []*session, now time.Time) {
 		case s.joins <- need:
 			s.swarms.Store(join, time.Time{}) // the zero time means that the relay is in the swarm
 			p.recruitedAt[join] = now
-			// A relay adds at most wire.MaxRelaySlots slots at once, however large its capacity is.
-			need.Copies -= min(capacity[s], wire.MaxRelaySlots/wire.Trees)
+			// However large its capacity is, a relay takes on only so many viewers at once.
+			const maxNewViewers = wire.MaxRelaySlots / wire.Trees
+			need.Copies -= min(capacity[s], maxNewViewers)
 		default: // the relay cannot take the request now
 		}
 	}

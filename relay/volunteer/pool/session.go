@@ -42,17 +42,18 @@ type session struct {
 	limiter     *rate.Limiter
 	report      atomic.Pointer[link.Report]
 	directives  chan *link.Directive // holds the newest directive that has not been sent
-	joins       chan mesh.Need
+	joins       chan mesh.Need       // swarms of viewers that the relay is to be asked to join
 	// swarms maps a link.Join to a time.Time. The time is zero while the relay is in that swarm.
 	// After the relay has left, it is the earliest time at which the relay may be added again.
 	swarms sync.Map
 
-	media      atomic.Pointer[link.Conn] // the latest connection with link.MediaALPN
+	// If packet loss limits QUIC, the relay opens a second connection over TCP for the media.
+	media      atomic.Pointer[link.Conn] // the latest such connection
 	mediaBytes atomic.Uint64             // sent on all such connections
-	lossySince atomic.Pointer[time.Time] // nil while QUIC keeps up
+	lossySince atomic.Pointer[time.Time] // when that loss was detected; nil while QUIC keeps up
 
 	// Owned by Pool.Run.
-	monitor carrier.Monitor
+	monitor carrier.Monitor // detects that loss
 }
 
 // Serve serves a relay's connection until it ends. The handshake must have used the configuration
@@ -84,7 +85,7 @@ func (p *Pool) serve(c link.Conn) {
 // protocol violation. It logs only a relay's first violation.
 func (p *Pool) noteRejection(id string, cause error) {
 	switch e, ok := errors.AsType[*quic.ApplicationError](cause); {
-	case !ok || e.Remote:
+	case !ok || e.Remote: // this node did not close it with a code
 	case e.ErrorCode == link.CodeRevoked:
 		p.rejected.WithLabelValues("revoked").Inc()
 	case e.ErrorCode == link.CodeProtocol:
