@@ -64,8 +64,8 @@ type client struct {
 	conn     *websocket.Conn
 	number   uint64         // identifies the connection on this node; starts at 1
 	location swarm.Location // the player's network location
-	video    string         // the UUID that the player has named, if any
-	mode     Mode           // when the player connected
+	video    string         // UUID of the video that the player shares, if its URL names one
+	mode     Mode           // the tracker's mode when the player connected
 
 	mu      sync.Mutex
 	queue   [][]byte

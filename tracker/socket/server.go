@@ -64,7 +64,7 @@ type Server struct {
 	upgrader  websocket.Upgrader
 	forwarded prometheus.Counter
 	refused   prometheus.Counter
-	host      *hostLink
+	host      *hostLink // forwards players' messages if another node hosts the swarms
 
 	queueBudget, largeMessageBudget byteBudget
 
@@ -78,7 +78,7 @@ type Server struct {
 	closed     bool
 	lastNumber uint64 // number of the newest connection
 	clients    map[uint64]*client
-	sharers    map[string][]*client // by client.video, until they are notified of a withdrawal
+	sharers    map[string][]*client // players by the video that they share, until told to stop sharing it
 	inbound    map[string]*nodeConn // connections from forwarding nodes, by node ID
 
 	swarmsMu sync.Mutex // guards swarms
@@ -176,7 +176,8 @@ func locationOf(r *http.Request) swarm.Location {
 	if err != nil {
 		return swarm.Location{}
 	}
-	if len(r.Header["Forwarded"])+len(r.Header["X-Forwarded-For"])+len(r.Header["X-Real-Ip"]) > 0 {
+	isProxied := len(r.Header["Forwarded"])+len(r.Header["X-Forwarded-For"])+len(r.Header["X-Real-Ip"]) > 0
+	if isProxied {
 		return swarm.Location{}
 	}
 	// The hall is the local network on which the guests of a venue watch.
@@ -240,7 +241,7 @@ func (s *Server) closeAll() {
 // route passes a local player's message to the node that hosts the swarms.
 func (s *Server) route(c *client, text []byte) {
 	if s.isHostedRemotely() {
-		s.host.enqueue(frame{c.number, c.location, text})
+		s.host.enqueue(frame{number: c.number, location: c.location, text: text})
 		return
 	}
 	s.applyMessage(swarm.Socket{Node: s.Self, Number: c.number}, c.location, text)

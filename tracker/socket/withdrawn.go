@@ -8,9 +8,9 @@ import (
 	"shoal/internal/sys/retry"
 )
 
-// Players that have met exchange segments without the node, and ask for a replay's status only twice
-// a minute. Shoal's player therefore names its video in the socket's URL, and the tracker notifies it
-// when that video may no longer be shared. That costs nothing per viewer until it happens.
+// Once connected to each other, players exchange segments without the node, and they ask for a
+// replay's status only twice a minute. Shoal's player therefore names its video in the socket's URL,
+// and the tracker notifies it when that video is withdrawn, which means that it may no longer be shared.
 const (
 	videoParameter = "video"
 	maxVideoLength = 36 // a UUID
@@ -77,8 +77,10 @@ func (s *Server) takeWithdrawn(video string, mayShare bool, mode Mode) (withdraw
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	for _, c := range s.sharers[video] {
-		// On allows all that the other modes do.
-		if !mayShare || mode != c.mode && mode != On {
+		// c.mode is the tracker's mode when the player connected. A change of mode may forbid the
+		// player's connections, unless it is to On, which allows all viewers to connect.
+		modeMayForbid := mode != c.mode && mode != On
+		if !mayShare || modeMayForbid {
 			withdrawn = append(withdrawn, c)
 		}
 	}

@@ -35,9 +35,9 @@ func locate(a netip.Addr, isLocal bool) Location {
 			// An IPv6 host has many addresses, so identify it by its /64 network instead.
 			p.Host = p.Link
 		}
-	case p.Local:
+	case p.Local: // IPv4
 		p.Link, p.Region = hashPrefix(a, 24), 1 // all private IPv4 addresses share one region
-	default:
+	default: // public IPv4
 		p.Link, p.Region = p.Host, hashPrefix(a, 16)
 	}
 	return p
@@ -50,7 +50,7 @@ func hashPrefix(a netip.Addr, bits int) uint64 {
 	return binary.BigEndian.Uint64(sum[:]) | 1
 }
 
-// Proximity tiers of two places, nearest first.
+// Proximity tiers of two locations, nearest first.
 const (
 	sameLink = iota
 	sameHost
@@ -59,7 +59,7 @@ const (
 	numTiers
 )
 
-// proximity returns the nearest tier that two places share.
+// proximity returns the nearest tier that two locations share.
 func proximity(a, b *Location) int {
 	switch {
 	case a.Host == 0 || b.Host == 0:
@@ -81,5 +81,5 @@ func sameNetwork(a, b *Location) bool {
 	if a.Local || b.Local {
 		return a.Local && b.Local && a.Host != b.Host
 	}
-	return proximity(a, b) <= sameHost
+	return proximity(a, b) <= sameHost // sameLink or sameHost
 }
