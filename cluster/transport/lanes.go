@@ -35,16 +35,16 @@ func (t *Transport) kindOf(ctx context.Context, service string) linkKind {
 // wait fails or the peer is not connected.
 func (p *peer) linkFor(ctx context.Context, k linkKind) *link {
 	for deadline := time.Now().Add(dialTimeout); ; {
-		_, changed := p.activeLink(k)
-		shared := p.usableLink(kindPeer)
-		if shared == nil {
+		_, changed := p.activeLink(k) // get the channel first, so as not to miss a new lane
+		peerConn := p.usableLink(kindPeer)
+		if peerConn == nil {
 			return nil
 		}
 		if lane := p.usableLink(k); lane != nil {
 			return lane
 		}
-		if !carrier.IsTCP(shared.conn) {
-			return shared
+		if !carrier.IsTCP(peerConn.conn) {
+			return peerConn
 		}
 		select {
 		case <-changed:
@@ -77,13 +77,13 @@ func (c *stream) Switching() bool {
 func (p *peer) markLossy() {
 	now := time.Now()
 	p.mu.Lock()
-	known := now.Before(p.lossyUntil)
+	wasLossy := now.Before(p.lossyUntil)
 	p.lossyUntil = now.Add(lossyFor)
-	if !known {
+	if !wasLossy {
 		p.lossySince = now
 	}
 	p.mu.Unlock()
-	if !known {
+	if !wasLossy {
 		p.t.opts.Log.Info("packet loss limits QUIC; trying TCP for media", "node", p.id)
 		p.wakeDialers()
 		time.AfterFunc(dialBackDelay, p.wakeDialers) // again when mayDialBack turns true

@@ -17,11 +17,14 @@ import (
 )
 
 var (
+	// errPeerOldGeneration is the opposite of ErrOldGeneration, which means that this node is the one
+	// with the older generation.
 	errPeerOldGeneration = errors.New("peer belongs to an older cluster generation")
 	errHello             = errors.New("peer did not send a valid hello message")
 )
 
-// codeNewGeneration closes the connection of a peer whose generation is newer than this node's.
+// codeNewGeneration tells the node that receives it that its generation is newer than the sender's.
+// codeOldGeneration tells it the opposite, with the sender's generation as the message.
 const codeNewGeneration quic.ApplicationErrorCode = 8
 
 // link is one QUIC or TCP connection with another member of the cluster (a peer). Two nodes have

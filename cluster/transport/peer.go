@@ -47,20 +47,20 @@ type peer struct {
 	mu            sync.Mutex
 	removed       bool
 	addresses     []string
-	hints         []string            // see Suggest
+	hints         []string            // further addresses to try; see Suggest
 	links         []*link             // open links, oldest first
 	active        [numLinkKinds]*link // the link of each kind that carries new streams
 	activeChanged chan struct{}       // closed when active changes
 	alive         bool
-	since         time.Time // when alive last changed
-	lastHeartbeat time.Time // when the last heartbeat arrived
-	lastSoftState []byte
-	err           error     // why the last attempt failed
-	tcpErr        error     // the same for fallBackToTCP
-	triedQUICAt   time.Time // when the peer connection was last dialed over QUIC
-	lineLostAt    time.Time // when a peer connection from outside the local network last closed
-	lossySince    time.Time
-	lossyUntil    time.Time          // see markLossy
+	since         time.Time          // when alive last changed
+	lastHeartbeat time.Time          // when the last heartbeat arrived
+	lastSoftState []byte             // the status that the peer last sent with a heartbeat
+	err           error              // why the peer connection last failed or closed
+	tcpErr        error              // why the last attempt over TCP failed
+	triedQUICAt   time.Time          // when the peer connection was last dialed over QUIC
+	distantLostAt time.Time          // when a peer connection from outside the local network last closed
+	lossySince    time.Time          // when packet loss began to limit QUIC; see markLossy
+	lossyUntil    time.Time          // until when media should use lanes because of that loss
 	cancelDial    context.CancelFunc // cancels the current attempt to dial a peer connection
 	restartTCP    context.CancelFunc // makes fallBackToTCP start a new attempt at once
 	sentBytes     int64              // bytes on closed connections
@@ -105,10 +105,10 @@ func (p *peer) setAddresses(addresses []string) (replaced bool) {
 	return replaced
 }
 
-// preferred reports whether a connection is in the direction that both sides prefer, which is from
-// the lower node ID to the higher. The isDialer parameter is true if this node dialed the
+// isPreferredDirection reports whether a connection is in the direction that both sides prefer, which
+// is from the lower node ID to the higher. The isDialer parameter is true if this node dialed the
 // connection, and false if it accepted the connection.
-func (p *peer) preferred(isDialer bool) bool { return isDialer == (p.t.opts.ID < p.id) }
+func (p *peer) isPreferredDirection(isDialer bool) bool { return isDialer == (p.t.opts.ID < p.id) }
 
 // add registers a link, chooses the active links again, and closes the links that the new one shows to
 // be dead. It returns false if the peer has been removed.
@@ -118,10 +118,10 @@ func (p *peer) add(l *link) bool {
 		p.mu.Unlock()
 		return false
 	}
-	var stale []*link
+	var dead []*link
 	for _, other := range p.links {
 		if p.provesDead(l, other) {
-			stale = append(stale, other)
+			dead = append(dead, other)
 		}
 	}
 	p.links = append(p.links, l)
@@ -131,20 +131,20 @@ func (p *peer) add(l *link) bool {
 		// An incoming link makes this node's own dial attempt unnecessary. Cancel the attempt only if
 		// the link has the preferred direction. Otherwise both nodes could cancel their attempts at
 		// the same time, each because of the other's, and be left without a link.
-		if p.cancelDial != nil && !l.isDialer && p.preferred(l.isDialer) {
+		if p.cancelDial != nil && !l.isDialer && p.isPreferredDirection(l.isDialer) {
 			p.cancelDial()
 		}
 	}
-	changed := p.selectLinks(time.Now())
+	aliveChanged := p.selectLinks(time.Now())
 	p.mu.Unlock()
 	select {
 	case p.linkAdded <- struct{}{}:
 	default:
 	}
-	for _, s := range stale {
+	for _, s := range dead {
 		_ = s.conn.CloseWithError(codeDuplicate, "")
 	}
-	p.notifyLiveness(changed)
+	p.notifyLiveness(aliveChanged)
 	return true
 }
 
@@ -169,23 +169,23 @@ func (p *peer) drop(l *link, err error) {
 	p.links = slices.DeleteFunc(p.links, func(other *link) bool { return other == l })
 	p.sentBytes += int64(stats.BytesSent)
 	p.receivedBytes += int64(stats.BytesReceived)
-	changed := p.selectLinks(time.Now())
+	aliveChanged := p.selectLinks(time.Now())
 	if l.kind == kindPeer && !p.alive {
 		p.err = err
 		// A long round-trip time means that the peer is outside the local network. Record the loss, so
 		// that the peer is redialed without backoff for a while (see inOutage).
 		if stats.MinRTT >= minLineRTT {
-			p.lineLostAt = time.Now()
+			p.distantLostAt = time.Now()
 		}
 	}
 	p.mu.Unlock()
 	p.wakeDialers()
-	p.notifyLiveness(changed)
+	p.notifyLiveness(aliveChanged)
 }
 
 // selectLinks selects the active links and reports whether p.alive changed. The caller must hold
 // p.mu.
-func (p *peer) selectLinks(now time.Time) (changed bool) {
+func (p *peer) selectLinks(now time.Time) (aliveChanged bool) {
 	for k := range numLinkKinds {
 		best := p.bestLink(k, now)
 		if p.active[k] != best {
@@ -229,15 +229,15 @@ func (p *peer) isBetterLink(a, b *link) bool {
 	case carrier.IsTCP(a.conn) != carrier.IsTCP(b.conn):
 		return carrier.IsTCP(b.conn)
 	case a.isDialer != b.isDialer:
-		return p.preferred(a.isDialer)
+		return p.isPreferredDirection(a.isDialer)
 	}
 	return true
 }
 
 // notifyLiveness logs and announces a change of p.alive. It does nothing if its argument is false.
 // The caller must hold no lock.
-func (p *peer) notifyLiveness(changed bool) {
-	if !changed {
+func (p *peer) notifyLiveness(aliveChanged bool) {
+	if !aliveChanged {
 		return
 	}
 	p.t.opts.Log.Info("node reachability changed", "node", p.id, "alive", p.isAlive())
@@ -259,20 +259,20 @@ func (p *peer) watch(ctx context.Context) {
 		}
 		now := time.Now()
 		p.mu.Lock()
-		changed := p.selectLinks(now)
-		idle := p.reviewLanes(now)
+		aliveChanged := p.selectLinks(now)
+		unneeded := p.reviewLanes(now)
 		retryQUIC := p.alive && p.needsQUIC(now)
 		for _, l := range p.links {
 			if l.shouldClose(now) {
-				idle = append(idle, l)
+				unneeded = append(unneeded, l)
 			}
 		}
 		next := p.nextCheck(now)
 		p.mu.Unlock()
-		for _, l := range idle {
+		for _, l := range unneeded {
 			_ = l.conn.CloseWithError(codeDuplicate, "")
 		}
-		p.notifyLiveness(changed)
+		p.notifyLiveness(aliveChanged)
 		if retryQUIC {
 			p.wakeDialers()
 		}
@@ -361,9 +361,9 @@ func (p *peer) recordHeartbeat(l *link, soft []byte, hasState bool) {
 	if hasState {
 		p.lastSoftState = soft
 	}
-	changed := !p.alive && p.selectLinks(now)
+	aliveChanged := !p.alive && p.selectLinks(now)
 	p.mu.Unlock()
-	p.notifyLiveness(changed)
+	p.notifyLiveness(aliveChanged)
 }
 
 func (p *peer) softState() ([]byte, time.Time) {

@@ -28,7 +28,7 @@ const (
 func (p *peer) inOutage(k linkKind) bool {
 	p.mu.Lock()
 	defer p.mu.Unlock()
-	return k == kindPeer && !p.alive && !isRejection(p.err) && time.Since(p.lineLostAt) < outageDuration
+	return k == kindPeer && !p.alive && !isRejection(p.err) && time.Since(p.distantLostAt) < outageDuration
 }
 
 // keepConnected dials the connection of kind k, with backoff, whenever it is missing and this side
@@ -37,7 +37,7 @@ func (p *peer) keepConnected(ctx context.Context, k linkKind) {
 	const interruptible, uninterruptible = true, false // whether wakeDialers may end a pause early
 	// Give the node with the lower ID a head start, so that both sides rarely dial at once.
 	const asDialer = true
-	hasLowerID := p.preferred(asDialer)
+	hasLowerID := p.isPreferredDirection(asDialer)
 	if k == kindPeer && !hasLowerID && !p.pause(ctx, k, dialHeadStart, uninterruptible) {
 		return
 	}
@@ -45,14 +45,14 @@ func (p *peer) keepConnected(ctx context.Context, k linkKind) {
 	if k == kindRaft {
 		maxDelay = backoffRaft
 	}
-	// Max leaves room for the jitter, so that the delay is at most maxDelay.
+	// The jitter multiplies each delay by 0.5 to 1.5, so Max is maxDelay divided by 1.5.
 	backoff := retry.Backoff{Min: backoffMin, Max: maxDelay * 2 / 3}
 	jittered := func() time.Duration {
 		d := backoff.Next()
 		return d/2 + rand.N(d)
 	}
-	warning := rate.Sometimes{Interval: lossyFor}
-	var connectedAt time.Time // when the last attempt succeeded
+	warning := rate.Sometimes{Interval: lossyFor} // limits how often reportFailedDial warns
+	var connectedAt time.Time                     // when the last attempt succeeded
 	for ctx.Err() == nil {
 		targets := p.dialTargets(k)
 		justConnected := time.Since(connectedAt) < minStableDuration
@@ -140,7 +140,7 @@ func (p *peer) dialTargets(k linkKind) []string {
 		if !p.needsQUIC(time.Now()) || len(p.addresses)+len(p.hints) == 0 {
 			return nil
 		}
-		return slices.Concat(p.hints, p.addresses)
+		return slices.Concat(p.hints, p.addresses) // hints are addresses from Suggest, such as by mDNS
 	}
 	// The side that dialed the main connection (kindPeer) also dials the others, so a node behind NAT
 	// dials them all. The exception is a lane, an extra TCP connection for media: if the other side has

@@ -23,7 +23,7 @@ import (
 // Transport manages a node's connections to the rest of its cluster. It is safe for concurrent use.
 type Transport struct {
 	opts                     Options
-	instance                 uint64 // see hello.instance
+	instance                 uint64 // random; tells peers that this node has restarted
 	quic                     *quic.Transport
 	acceptConfig, dialConfig *quic.Config
 	guestConfig              *quic.Config                      // for addresses that are not a member's
@@ -31,13 +31,14 @@ type Transport struct {
 
 	servicesMu sync.RWMutex
 	services   map[string]func(node string, c net.Conn)
-	guests     sync.Map // maps an ALPN to its guestProtocol
-	tcpGuests  sync.Map // maps an ALPN to its tcpGuestProtocol
+	// A guest protocol is one for clients that are not members, over QUIC or over TCP.
+	guests    sync.Map // maps an ALPN to its guestProtocol
+	tcpGuests sync.Map // maps an ALPN to its tcpGuestProtocol
 
 	softState      atomic.Pointer[softState]
-	guestSlots     listen.SlotCounter
-	joinSlots      listen.SlotCounter
-	handshakeSlots listen.SlotCounter // for TCP
+	guestSlots     listen.SlotCounter // limits connections from non-members
+	joinSlots      listen.SlotCounter // limits join and pairing connections
+	handshakeSlots listen.SlotCounter // limits TCP handshakes
 	newConns       *rate.Limiter      // above this rate, source addresses are validated with Retry
 	metrics        metrics
 
@@ -188,7 +189,7 @@ func (t *Transport) SetPeers(peers []Peer) {
 		if p.setAddresses(member.Addresses) {
 			redial = append(redial, t.guestLinks(p)...)
 		}
-		if p.stop == nil && t.ctx != nil {
+		if p.stop == nil && t.ctx != nil { // the peer has not been started, but Run has
 			t.start(p)
 		}
 		p.wakeDialers()
