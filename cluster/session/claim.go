@@ -25,6 +25,7 @@ import (
 //   - The shadow is the standby node, which receives all of the stream's media.
 //   - A provisional claim is one that was made without quorum.
 //   - The nonce identifies a claim, so that a repeated proposal is recognized.
+//   - A row is the stream's last committed claim, as this node's copy of the state has it.
 //   - s.held has an entry for each stream that this process has claimed or tried to claim.
 
 const (
@@ -47,15 +48,19 @@ func (s *Store) Claim(ctx context.Context, live media.LiveID) (media.Epoch, medi
 // ClaimIf claims a stream like Claim, but only if the given conditions hold. It first asks the
 // other nodes for the stream's position. On a single node there are no peers to ask, and ClaimIf
 // waits for as long as ctx allows. ClaimIf implements broadcast.Cluster.
-func (s *Store) ClaimIf(ctx context.Context, live media.LiveID, terms broadcast.ClaimConditions) (media.Epoch, media.Position, error) {
+func (s *Store) ClaimIf(
+	ctx context.Context,
+	live media.LiveID,
+	conditions broadcast.ClaimConditions,
+) (media.Epoch, media.Position, error) {
 	nonce := uuid.NewString()
-	// terms.Last, if set, is the epoch that the caller expects to be the current one. The shortcut for
-	// a single node does not check it, so such a claim takes the general path below.
-	if s.Alone() && terms.Last == nil {
+	// conditions.Last, if set, is the epoch that the caller expects to be the current one. The shortcut
+	// for a single node does not check it, so such a claim takes the general path below.
+	if s.Alone() && conditions.Last == nil {
 		return s.claimAlone(ctx, live, nonce)
 	}
 	for attempt := 1; ; attempt++ {
-		c, omitted, err := s.prepareClaim(ctx, live, terms)
+		c, omitted, err := s.prepareClaim(ctx, live, conditions)
 		if err != nil {
 			return media.Epoch{}, media.Position{}, err
 		}
@@ -63,7 +68,7 @@ func (s *Store) ClaimIf(ctx context.Context, live media.LiveID, terms broadcast.
 		epoch, pos, err := s.proposeClaim(ctx, c)
 		pos.Omitted = omitted
 		switch {
-		case errors.Is(err, errSuperseded) && terms.Last == nil && attempt < claimAttempts:
+		case errors.Is(err, errSuperseded) && conditions.Last == nil && attempt < claimAttempts:
 			continue // the local state was stale, or another node claimed first
 		case errors.Is(err, errSuperseded):
 			err = broadcast.ErrSuperseded
@@ -79,8 +84,7 @@ func (s *Store) claimAlone(ctx context.Context, live media.LiveID, nonce string)
 	c := claimCommand{Live: live, Node: s.self, Nonce: nonce, Spare: reservationSize}
 	s.mu.Lock()
 	if h := s.held[live]; h != nil { // this process has claimed the stream before
-		// A cursor needs no stream ID, because the command has one.
-		cursor := newMark("", h.epoch.N, h.position)
+		cursor := newMark(impliedStream, h.epoch.N, h.position)
 		// A provisional epoch (P > 0) may have used sequence numbers above the reservation. Its
 		// position is included but is not marked as exact, because other nodes may have advanced
 		// further.
@@ -111,17 +115,21 @@ func (s *Store) NextSegment(ctx context.Context, live media.LiveID) (uint64, err
 // prepareClaim builds a claim from what this node and its peers know about a stream. It also returns
 // the peers' counts of the segments that some playlists have left out (media.Omitted). Those counts
 // are not replicated, so the caller adds them to the claim's result.
-func (s *Store) prepareClaim(ctx context.Context, live media.LiveID, terms broadcast.ClaimConditions) (claimCommand, media.Omitted, error) {
+func (s *Store) prepareClaim(
+	ctx context.Context,
+	live media.LiveID,
+	conditions broadcast.ClaimConditions,
+) (claimCommand, media.Omitted, error) {
 	row, err := s.cachedClaim(ctx, live)
 	if err != nil {
 		return claimCommand{}, media.Omitted{}, err
 	}
-	if terms.Last != nil && terms.Last.N != row.Epoch {
+	if conditions.Last != nil && conditions.Last.N != row.Epoch {
 		return claimCommand{}, media.Omitted{}, broadcast.ErrSuperseded
 	}
 	peers := s.queryAll(ctx, query{Live: live}, row.owner, row.shadow)
-	if terms.May != nil {
-		if err := terms.May(peers.encoders); err != nil { // let the caller veto the claim
+	if conditions.May != nil {
+		if err := conditions.May(peers.encoders); err != nil { // let the caller veto the claim
 			return claimCommand{}, media.Omitted{}, err
 		}
 	}
@@ -151,17 +159,17 @@ func (s *Store) setCursor(c *claimCommand, row *claimRow, peers *peerResponses) 
 	if !hasPosition {
 		return nil
 	}
-	cursor := newMark("", row.Epoch, pos)
+	cursor := newMark(impliedStream, row.Epoch, pos)
 	c.Cursor = &cursor
 	return nil
 }
 
-// isCursorExact reports whether the cursor should override the position in the replicated state.
-// It should if it comes from the last epoch's owner, which has seen the whole epoch, or from the
-// shadow, which has seen every chunk that was sent to it. Other nodes may have stopped relaying
-// long ago.
+// isCursorExact reports whether the stream can continue right at the cursor, instead of skipping the
+// rest of the reserved block. It can if the cursor comes from the last epoch's owner, which has seen
+// the whole epoch, or from the shadow, which has seen every chunk that was sent to it. Other nodes
+// may have stopped relaying long ago.
 func (s *Store) isCursorExact(ctx context.Context, row *claimRow, peers *peerResponses) (bool, error) {
-	sawLocally := s.sawLastEpoch(row.Live, row)
+	sawLocally := s.sawLastEpoch(row.Live, row) // as the owner or as the shadow
 	switch {
 	case row.owner == "":
 		return false, nil // a release stored the owner's final position, and the shadow may lag
@@ -186,8 +194,7 @@ func (s *Store) isCurrentShadow(ctx context.Context, live media.LiveID, node str
 	return row.owner != "" && row.shadow == node, err
 }
 
-// sawLastEpoch reports whether this node has seen the whole last epoch, as its owner or its standby
-// node.
+// sawLastEpoch reports whether this node has seen the whole last epoch, as its owner or its shadow.
 func (s *Store) sawLastEpoch(live media.LiveID, row *claimRow) bool {
 	if row.owner == s.self {
 		s.mu.Lock()
@@ -230,8 +237,8 @@ func (s *Store) proposeClaim(ctx context.Context, c claimCommand) (media.Epoch, 
 	}
 }
 
-// propose commits a claim. The same command reserves sequence numbers, which the claimant is about
-// to use.
+// propose makes one attempt to commit a claim, and records the claim in s.held if it succeeds. The
+// same command reserves sequence numbers, which the claimant is about to use.
 func (s *Store) propose(ctx context.Context, c claimCommand) (media.Epoch, media.Position, error) {
 	start, err := state.Do[streamMark](ctx, s.proposer, c)
 	if err != nil {

@@ -32,6 +32,9 @@ const (
 	// maxSequence exceeds any real sequence number: it allows one segment per nanosecond for a
 	// month.
 	maxSequence = 1 << 52
+	// impliedStream replaces the stream's ID in a position that is part of a claim or a response,
+	// whose receiver already knows the stream.
+	impliedStream = ""
 )
 
 var cursorService = rpc.Service{Name: Service, Timeout: 2 * queryTimeout, MaxSize: 4 << 10}
@@ -78,7 +81,7 @@ type response struct {
 	P        uint32        `json:"p,omitempty"`      // media.Epoch.P
 	By       string        `json:"by,omitempty"`     // media.Epoch.Node
 	Position streamMark    `json:"at"`               // where the stream would continue
-	Omitted  media.Omitted `json:"omitted,omitzero"` // media.Position.Omitted; not in streamMark
+	Omitted  media.Omitted `json:"omitted,omitzero"` // counts of what some playlists leave out
 
 	HasEncoder    bool  `json:"feeding,omitempty"` // the stream's encoder is connected to the node
 	SilenceMillis int64 `json:"silent,omitempty"`  // time since that encoder last sent media
@@ -142,7 +145,7 @@ func (s *Store) reply(q query) response {
 	if seen {
 		resp.HasStream = true
 		resp.N, resp.P, resp.By = epoch.N, epoch.P, epoch.Node
-		resp.Position = newMark("", epoch.N, pos) // without the stream's ID, which the requester knows
+		resp.Position = newMark(impliedStream, epoch.N, pos)
 		resp.Omitted = pos.Omitted
 	}
 	if l := s.localSource(); l != nil {
@@ -179,6 +182,8 @@ func maxPosition(a, b media.Position) media.Position {
 	a.DiscontinuitySequence = max(a.DiscontinuitySequence, b.DiscontinuitySequence)
 	a.Omitted = a.Omitted.Max(b.Omitted)
 	a.Discontinuity = a.Discontinuity || b.Discontinuity
+	// These are the target durations of an HLS part, in the main and the audio-only rendition. Each is
+	// 0 until it is set.
 	a.PartTarget = cmp.Or(a.PartTarget, b.PartTarget)
 	a.AudioPartTarget = cmp.Or(a.AudioPartTarget, b.AudioPartTarget)
 	return a

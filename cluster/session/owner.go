@@ -146,7 +146,7 @@ func (s *Store) AssignShadow(ctx context.Context, live media.LiveID) error {
 	nodes := s.shadowCandidates()
 	// Keep the shadow if it is still usable, if no node could replace it, or if it has been
 	// unreachable for less than shadowGrace.
-	if slices.Contains(nodes, row.shadow) || len(nodes) == 0 || s.waitForShadow(live, row.shadow) {
+	if slices.Contains(nodes, row.shadow) || len(nodes) == 0 || s.shouldWaitForShadow(live, row.shadow) {
 		return nil
 	}
 	_, err = s.proposer.Propose(ctx, setShadow{Live: live, Epoch: row.Epoch, Shadow: s.chooseShadow(live, &row)})
@@ -178,8 +178,8 @@ func (s *Store) IsPeerAhead(ctx context.Context, live media.LiveID) bool {
 	return peers.position.Segment > local.Segment+maxPeerLead
 }
 
-// waitForShadow reports whether to keep waiting for an unreachable shadow.
-func (s *Store) waitForShadow(live media.LiveID, shadow string) bool {
+// shouldWaitForShadow reports whether to keep waiting for an unreachable shadow.
+func (s *Store) shouldWaitForShadow(live media.LiveID, shadow string) bool {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	// There is nothing to wait for if the stream has no shadow, or if the shadow is reachable. A

@@ -95,12 +95,12 @@ func (s *Store) adoptLateClaim(live media.LiveID, row *claimRow) (media.Epoch, m
 	if !rowShowsOwnClaim || held.epoch.Compare(epoch) >= 0 {
 		return media.Epoch{}, media.Position{}, false
 	}
-	// row.Segment is the end of the claim's reservation. The stream continues where the epoch
-	// starts.
-	reserved := row.Segment
+	// The row's position is the end of the claim's reservation. Move it back to the start of the epoch,
+	// which is where the stream continues.
+	reservationEnd := row.Segment
 	row.Segment, row.Discontinuities = row.startSegment, row.startDiscontinuities
 	pos = maxPosition(pos, row.position())
-	held.epoch, held.position, held.reservedBelow, held.nonce = epoch, pos, reserved, ""
+	held.epoch, held.position, held.reservedBelow, held.nonce = epoch, pos, reservationEnd, ""
 	if held.needsReservation() {
 		s.wakeUp()
 	}
@@ -109,12 +109,12 @@ func (s *Store) adoptLateClaim(live media.LiveID, row *claimRow) (media.Epoch, m
 
 // epochAtLeast returns the provisional epoch e, raised if necessary so that its numbers N and P are
 // not behind the other epoch.
-func epochAtLeast(e, seen media.Epoch) media.Epoch {
+func epochAtLeast(e, other media.Epoch) media.Epoch {
 	switch {
-	case seen.N > e.N:
-		e.N, e.P = seen.N, seen.P
-	case seen.N == e.N:
-		e.P = max(e.P, seen.P)
+	case other.N > e.N:
+		e.N, e.P = other.N, other.P
+	case other.N == e.N:
+		e.P = max(e.P, other.P)
 	}
 	return e
 }
@@ -176,10 +176,12 @@ func (s *Store) tryCommitClaim(
 		Live:   live,
 		Node:   s.self,
 		Nonce:  held.nonce,
-		Last:   &held.epoch.N,
+		Last:   &held.epoch.N, // the claim fails unless this is still the committed epoch
 		Spare:  reservationSize,
 		Shadow: s.chooseShadow(live, &row),
 	}
+	// The claim's cursor is the furthest position that the stream is known to have reached. If it is
+	// exact, the new epoch starts there. Otherwise it also skips the block that was last reserved.
 	if err := s.setCursor(&c, &row, &peers); err != nil {
 		return media.Epoch{}, media.Position{}, err
 	}
@@ -190,9 +192,8 @@ func (s *Store) tryCommitClaim(
 		}
 	} else {
 		c.Cursor.Epoch = held.epoch.N // Cursor is set, because this node holds the stream
-		// An exact cursor lets the new epoch start inside the block that the last committed claim
-		// reserved. That is safe only if the owner of that claim has reported its position, because
-		// the owner may have used numbers that no other node has seen.
+		// The cursor is exact only if the owner of the last committed claim has reported its position,
+		// because that owner may have used numbers that no other node has seen.
 		c.Exact = peers.sawEpoch(row.owner, held.epoch.N)
 	}
 	return s.proposeClaim(ctx, c)
@@ -223,6 +224,7 @@ func (s *Store) checkOwnerHasNoEncoder(ctx context.Context, row *claimRow, peers
 
 // extendProvisional extends the reservations of provisional claims, in the local file.
 func (s *Store) extendProvisional() error {
+	// Each m holds a stream's ID, its epoch number N and its current position.
 	for _, m := range s.marks(func(held *heldClaim) bool { return held.epoch.P > 0 && held.needsReservation() }) {
 		s.mu.Lock()
 		held := s.held[m.Live]

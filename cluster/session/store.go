@@ -83,7 +83,7 @@ type Store struct {
 	peers       Peers
 	readBarrier func(context.Context) error
 	provisional *provisionalFile
-	laterLocal  *late.Ref[Local]
+	laterLocal  *late.Ref[Local] // Options.Local; used if SetLocal has not been called
 
 	mu              sync.Mutex
 	held            map[media.LiveID]*heldClaim
@@ -192,7 +192,7 @@ func (s *Store) marks(match func(*heldClaim) bool) []streamMark {
 // full disk must not end a stream. Run returns an error only if the final write fails on a single
 // node.
 func (s *Store) Run(ctx context.Context, log *slog.Logger) error {
-	failing := false
+	lastAttemptFailed := false
 	for {
 		select {
 		case <-ctx.Done():
@@ -203,8 +203,8 @@ func (s *Store) Run(ctx context.Context, log *slog.Logger) error {
 		if ctx.Err() != nil {
 			continue // the select above then releases the claims
 		}
-		if failed := err != nil; failed != failing {
-			failing = failed
+		if failed := err != nil; failed != lastAttemptFailed {
+			lastAttemptFailed = failed
 			if failed {
 				log.Error("failed to save stream claims; will retry, but a crash now could reuse sequence numbers", "error", err)
 			} else {
