@@ -138,7 +138,7 @@ func (m *Machine) tryBatch(entries []entry, results []any) error {
 	if err == nil {
 		m.setCurrent(&b.stateSummary)
 		for _, cp := range b.checkpoints {
-			m.recent.add(cp)
+			m.recent.add(cp) // keep its checksum for a later Check command
 		}
 		return b.stopErr
 	}
@@ -166,7 +166,10 @@ type batch struct {
 	w  *writer
 	tx *sql.Tx
 
-	layoutBefore layout // the writer's layout before the transaction, for a rollback
+	layoutBefore layout // the writer's list of tables and columns before the transaction, for a rollback
+	// stateSummary is the state after the last applied entry. Its checkpoint holds that entry's index,
+	// the cluster's time and the checksum of all rows (rowSum). w.rowSum differs in that it follows
+	// each row change at once.
 	stateSummary
 	checkpoints []checkpoint // one per applied entry
 	stopErr     error        // set if an entry must stop the machine; earlier entries still commit
@@ -214,14 +217,14 @@ func (b *batch) applyEntry(e entry) (Result, error) {
 	if e.err != nil {
 		b.stopErr = fmt.Errorf("log entry %d: %w", e.index, e.err)
 		if errors.Is(e.err, state.ErrUnknownKind) {
-			b.stopErr = fmt.Errorf("%w. %s", b.stopErr, installAdvice(""))
+			b.stopErr = fmt.Errorf("%w. %s", b.stopErr, installAdvice(unknownProgram))
 		}
 		return Result{}, nil
 	}
 	if _, err := b.tx.Exec(`SAVEPOINT command`); err != nil {
 		return Result{}, fmt.Errorf("begin entry %d: %w", e.index, err)
 	}
-	layout, versions := b.w.layout, b.versions
+	layoutBeforeEntry, versionsBeforeEntry := b.w.layout, b.versions
 	// The cluster's clock follows the proposer's clock, but advances by at least 1 ms per entry.
 	next := checkpoint{applied: e.index, time: max(b.time+1, e.time.UnixMilli())}
 	tx := state.NewTx(b.tx, e.index, time.UnixMilli(next.time).UTC(), b.versions)
@@ -243,7 +246,7 @@ func (b *batch) applyEntry(e entry) (Result, error) {
 		// Undo the command's effects in memory too. The index and the clock still advance.
 		next.rowSum = b.rowSum
 		b.w.rowSum, b.w.err = b.rowSum, nil
-		b.w.layout, b.versions = layout, versions
+		b.w.layout, b.versions = layoutBeforeEntry, versionsBeforeEntry
 	}
 	if _, err := b.tx.Exec(`RELEASE command`); err != nil {
 		return Result{}, fmt.Errorf("release savepoint of entry %d: %w", e.index, err)

@@ -75,7 +75,7 @@ func Register(r *state.Registry) { r.Add(Raise{}, Check{}, Upgrade{}) }
 func (b *batch) raise(c Raise) (any, error) {
 	previousVersion := b.versions.Schemas[c.Package]
 	if supported := b.m.reg.Versions(); c.Version > supported.Schemas[c.Package] {
-		return nil, fmt.Errorf("schema version %d of %s: %w", c.Version, c.Package, tooOldError(""))
+		return nil, fmt.Errorf("schema version %d of %s: %w", c.Version, c.Package, tooOldError(unknownProgram))
 	}
 	if c.Version <= previousVersion {
 		return previousVersion, nil
@@ -92,9 +92,10 @@ func (b *batch) upgrade(c Upgrade, tx *state.Tx) (any, error) {
 	if b.versions.Covers(target) {
 		return false, nil
 	}
-	raised := b.versions.Raised(target)
-	// Guards run first, so that a refusal is the same on every node, including a node that is too
-	// old for the new versions.
+	raised := b.versions.Raised(target) // for each version, the higher of the active one and the target
+	// Guards are checks that other packages register to refuse an upgrade. They run first, so that a
+	// refusal is the same on every node, including a node that is too old for the new versions. Their
+	// SQL is restricted like a command's.
 	b.w.permissions = allowCommand
 	for _, guard := range b.m.reg.Guards() {
 		if err := guard(tx, raised, c.By); err != nil {

@@ -166,8 +166,9 @@ func removeTemporaryCopies(path string) error {
 		return fmt.Errorf("list temporary database copies: %w", err)
 	}
 	for _, f := range files {
-		rest, matches := strings.CutPrefix(f.Name(), filepath.Base(path))
-		if !matches || rest != incomingSuffix && !strings.HasPrefix(rest, outgoingSuffix) {
+		suffix, hasDatabaseName := strings.CutPrefix(f.Name(), filepath.Base(path))
+		isTemporary := hasDatabaseName && (suffix == incomingSuffix || strings.HasPrefix(suffix, outgoingSuffix))
+		if !isTemporary {
 			continue
 		}
 		if err := os.Remove(filepath.Join(dir, f.Name())); err != nil {

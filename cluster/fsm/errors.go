@@ -35,8 +35,12 @@ func damagedError(path, detail string) error {
 	return fmt.Errorf("%w: %s: %s", ErrDamaged, path, detail)
 }
 
-// tooNewError returns an ErrTooNew with advice for the operator. The program parameter is the
-// required Shoal version, or "" if it is unknown.
+// unknownProgram is the program argument of the following functions if the required Shoal version is
+// not known.
+const unknownProgram = ""
+
+// tooNewError returns the ErrTooNew for a database file that this program is too old to open. The
+// program parameter is the required Shoal version.
 func tooNewError(path, detail, program string) error {
 	if strings.HasSuffix(path, incomingSuffix) {
 		path = "snapshot received from another node"
@@ -44,16 +48,17 @@ func tooNewError(path, detail, program string) error {
 	return fmt.Errorf("%w: %s: %s. %s", ErrTooNew, path, detail, installAdvice(program))
 }
 
-// tooOldError returns a state.ErrUnknownKind with advice for the operator.
+// tooOldError is like tooNewError for a log entry that this program is too old to apply. It returns a
+// state.ErrUnknownKind.
 func tooOldError(program string) error {
 	return fmt.Errorf("%w. %s", state.ErrUnknownKind, installAdvice(program))
 }
 
 // installAdvice returns the advice for a node whose program is too old. The parameter is the
-// required Shoal version, or "" if it is unknown.
+// required Shoal version.
 func installAdvice(program string) string {
 	version := "the Shoal version that the other nodes run (or that last ran here)"
-	if program != "" {
+	if program != unknownProgram {
 		version = "Shoal " + program
 	}
 	return "Install " + version + " or later on this node and restart it. No data was lost. Downgrades are not supported"

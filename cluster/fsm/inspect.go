@@ -159,7 +159,8 @@ func verifyContents(ctx context.Context, q state.Querier, path string, reg *stat
 	case id != applicationID:
 		return damagedError(path, "not a Shoal database")
 	case version > baseVersion:
-		return tooNewError(path, fmt.Sprintf("format version is %d, but this binary supports up to %d", version, baseVersion), "")
+		reason := fmt.Sprintf("format version is %d, but this binary supports up to %d", version, baseVersion)
+		return tooNewError(path, reason, unknownProgram)
 	}
 	if err := checkIntegrity(ctx, q, path); err != nil {
 		return err

@@ -44,7 +44,7 @@ type Machine struct {
 	// writeMu guards the writer. It stays locked while a batch waits for disk space.
 	writeMu sync.Mutex
 	w       *writer
-	recent  recentHashes
+	recent  recentHashes // the checksums after the latest entries, for the Check command
 
 	// A preview is an open transaction that shows the effect of a command without committing it. A
 	// frozen preview is a file copy of a preview, which serves reads while the preview is rebuilt.
@@ -67,9 +67,9 @@ type Machine struct {
 	poolMu sync.RWMutex
 	pool   *sql.DB
 	tables *tableCache // replaced with the pool
-	closed bool
+	closed bool        // Close, or a failed restore, has closed the connections
 
-	closing   chan struct{}
+	closing   chan struct{} // closed when Close begins
 	closeOnce sync.Once
 	failed    chan struct{}
 	failOnce  sync.Once
@@ -252,12 +252,13 @@ func (m *Machine) Versions() state.Versions { return m.current.Load().versions }
 // state already has those versions. proposerID is the ID of the node that will propose the command.
 func (m *Machine) Upgrade(proposerID string, supported state.Versions) (Upgrade, bool) {
 	active, program := m.current.Load().versions, m.reg.Versions()
-	if supported = program.Common(supported); active.Covers(supported) {
+	target := program.Common(supported)
+	if active.Covers(target) {
 		return Upgrade{}, false
 	}
-	u := Upgrade{By: proposerID, Program: program.Program, Commands: max(active.Commands, supported.Commands)}
+	u := Upgrade{By: proposerID, Program: program.Program, Commands: max(active.Commands, target.Commands)}
 	for _, s := range m.reg.Schemas() {
-		if n := supported.Schemas[s.Package]; n > active.Schemas[s.Package] {
+		if n := target.Schemas[s.Package]; n > active.Schemas[s.Package] {
 			u.Schemas = append(u.Schemas, Raise{s.Package, n})
 		}
 	}

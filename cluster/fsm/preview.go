@@ -54,9 +54,9 @@ func (m *Machine) previewLatest(latest func() state.Command, now time.Time, f fu
 	m.previewMu.Lock()
 	defer m.previewMu.Unlock()
 	c := latest()
-	// earlier is set only if a remainder was applied to the open preview. That remainder is kept or
-	// undone below, depending on whether f succeeds.
-	earlier, reused := m.reusePreview(c, now)
+	// beforeRemainder is set only if a remainder was applied to the open preview. That remainder is
+	// kept or undone below, depending on whether f succeeds.
+	beforeRemainder, reused := m.reusePreview(c, now)
 	if !reused {
 		if err := m.rebuildPreview(c, now); err != nil {
 			return fmt.Errorf("preview %s: %w", c.Kind(), err)
@@ -64,8 +64,9 @@ func (m *Machine) previewLatest(latest func() state.Command, now time.Time, f fu
 	}
 	result := m.preview.result
 	err := m.usePreview(now, func(q state.Querier) error { return f(q, result.Value, result.Err) })
-	if earlier != nil && m.preview != nil {
-		m.finishRemainder(earlier, err == nil)
+	if beforeRemainder != nil && m.preview != nil {
+		keep := err == nil
+		m.finishRemainder(beforeRemainder, keep)
 	}
 	if err == nil {
 		m.dropFrozen()
@@ -120,16 +121,19 @@ func remainder(c, earlier state.Command) (rest state.Command, ok bool) {
 // reusePreview tries to make the open preview show c, and reports whether it succeeded. If it had to
 // apply a remainder for that, it also returns a copy of the preview from before the remainder. The
 // caller must pass that copy to finishRemainder.
-func (m *Machine) reusePreview(c state.Command, now time.Time) (earlier *preview, ok bool) {
+func (m *Machine) reusePreview(c state.Command, now time.Time) (beforeRemainder *preview, ok bool) {
 	p := m.preview
 	if p == nil {
 		return nil, false
 	}
 	rest, ok := remainder(c, p.command)
-	// Give up if c does not continue the previewed command. Also give up if that command failed: it
-	// changed nothing, so a remainder cannot build on it. If c is that very command, however, the
-	// preview of its failure is still valid.
-	if !ok || p.command != c && p.result.Err != nil {
+	if !ok { // c does not continue the previewed command
+		return nil, false
+	}
+	// A failed command changed nothing, so a remainder cannot build on it. If c is that very command,
+	// however, the preview of its failure is still valid.
+	continuesFailedCommand := p.command != c && p.result.Err != nil
+	if continuesFailedCommand {
 		return nil, false
 	}
 	if rest == nil {
@@ -139,7 +143,7 @@ func (m *Machine) reusePreview(c state.Command, now time.Time) (earlier *preview
 	if _, err := p.tx.Exec(`SAVEPOINT remainder`); err != nil {
 		return nil, false
 	}
-	earlier = new(*p)
+	beforeRemainder = new(*p)
 	p.command = c
 	began := time.Now()
 	// If the remainder fails, report that the preview cannot be reused. The caller then rolls it back
@@ -151,19 +155,19 @@ func (m *Machine) reusePreview(c state.Command, now time.Time) (earlier *preview
 		return nil, false
 	}
 	m.previewCost += time.Since(began)
-	return earlier, true
+	return beforeRemainder, true
 }
 
-// finishRemainder keeps or undoes the remainder that reusePreview has applied. The earlier
-// parameter is the preview as it was before that remainder.
-func (m *Machine) finishRemainder(earlier *preview, keep bool) {
+// finishRemainder keeps or undoes the remainder that reusePreview has applied. Its first
+// parameter is the copy of the preview that reusePreview returned.
+func (m *Machine) finishRemainder(beforeRemainder *preview, keep bool) {
 	var err error
 	if !keep {
-		_, err = earlier.tx.Exec(`ROLLBACK TO remainder`)
-		m.preview, m.w.rowSum = earlier, earlier.rowSum
+		_, err = beforeRemainder.tx.Exec(`ROLLBACK TO remainder`)
+		m.preview, m.w.rowSum = beforeRemainder, beforeRemainder.rowSum
 	}
 	if err == nil {
-		_, err = earlier.tx.Exec(`RELEASE remainder`)
+		_, err = beforeRemainder.tx.Exec(`RELEASE remainder`)
 	}
 	if err != nil {
 		m.endPreview()

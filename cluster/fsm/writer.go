@@ -88,8 +88,8 @@ type writer struct {
 	db   *sql.DB
 	conn *sql.Conn
 
-	layout      layout
-	rowSum      stateSum
+	layout      layout   // the tables and columns that the checksum covers
+	rowSum      stateSum // the checksum: the sum of all rows' hashes
 	permissions permissions
 	err         error // the pre-update hook's first error
 
@@ -184,11 +184,12 @@ func (w *writer) updateSum(t *table, d *sqlite.SQLitePreUpdateData) error {
 
 // hashedValues filters values in place, keeping the columns that the checksum covers.
 func (t *table) hashedValues(values []any) []any {
-	for i, c := range t.columns {
-		if c >= len(values) {
+	for i, column := range t.columns { // column numbers, in ascending order
+		if column >= len(values) {
+			// A migration has changed the table. It recomputes the layout and the checksum afterwards.
 			return values
 		}
-		values[i] = values[c]
+		values[i] = values[column]
 	}
 	return values[:len(t.columns)]
 }

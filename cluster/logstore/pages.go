@@ -13,7 +13,7 @@ import (
 const (
 	pageSize          = 4096
 	pageHeaderSize    = 16 // id u64, flags u16, count u16, overflow u32
-	elementSize       = 16
+	elementSize       = 16 // of an element's header; see elementHeader
 	branchPage        = 0x01
 	leafPage          = 0x02
 	freelistPage      = 0x10
@@ -24,6 +24,13 @@ const (
 	bucketElementFlag = 0x01
 	// maxDepth is the maximum depth of a tree. Four levels hold a billion entries.
 	maxDepth = 8
+)
+
+// Offsets of the fields in a page header, after the page's ID.
+const (
+	pageKindOffset     = 8  // the flags: branchPage, leafPage or freelistPage
+	pageElementsOffset = 10 // the number of elements
+	pageOverflowOffset = 12 // the number of following pages into which this page extends
 )
 
 // meta is one of the two meta pages, from which all other pages are reached.
@@ -131,7 +138,7 @@ func (t *pageTree) readPage(id uint64) ([]byte, error) {
 	if storedID := binary.LittleEndian.Uint64(b); storedID != id {
 		return nil, fmt.Errorf("page %d has ID %d in its header", id, storedID)
 	}
-	overflow := uint64(binary.LittleEndian.Uint32(b[12:]))
+	overflow := uint64(binary.LittleEndian.Uint32(b[pageOverflowOffset:]))
 	if overflow >= t.meta.pageCount-id {
 		return nil, fmt.Errorf("page %d extends past the end of the file", id)
 	}
@@ -161,13 +168,13 @@ type element struct {
 // contiguously.
 func parseElements(b []byte) (kind uint16, elements []element, err error) {
 	le := binary.LittleEndian
-	kind = le.Uint16(b[8:])
+	kind = le.Uint16(b[pageKindOffset:])
 	if kind != branchPage && kind != leafPage {
 		return 0, nil, fmt.Errorf("unexpected page type %#x in tree", kind)
 	}
-	count := int(le.Uint16(b[10:]))
-	end := pageHeaderSize + count*elementSize
-	if end > len(b) {
+	count := int(le.Uint16(b[pageElementsOffset:]))
+	dataStart := pageHeaderSize + count*elementSize // where the next element's key and value begin
+	if dataStart > len(b) {
 		return 0, nil, fmt.Errorf("invalid element count %d", count)
 	}
 	elements = make([]element, count)
@@ -178,20 +185,20 @@ func parseElements(b []byte) (kind uint16, elements []element, err error) {
 			return 0, nil, err
 		}
 		// The data must start where the previous element's data ended.
-		isContiguous := uint64(headerOffset)+h.dataOffset == uint64(end)
-		fitsInPage := h.keySize+h.valueSize <= uint64(len(b)-end)
+		isContiguous := uint64(headerOffset)+h.dataOffset == uint64(dataStart)
+		fitsInPage := h.keySize+h.valueSize <= uint64(len(b)-dataStart)
 		if !isContiguous || !fitsInPage {
 			return 0, nil, fmt.Errorf("element %d has an invalid offset or length", i)
 		}
-		keyEnd := end + int(h.keySize)
+		keyEnd := dataStart + int(h.keySize)
 		valueEnd := keyEnd + int(h.valueSize)
-		e := element{isBucket: h.isBucket, page: h.childPage, key: b[end:keyEnd], value: b[keyEnd:valueEnd]}
+		e := element{isBucket: h.isBucket, page: h.childPage, key: b[dataStart:keyEnd], value: b[keyEnd:valueEnd]}
 		isAscending := i == 0 || string(elements[i-1].key) < string(e.key)
 		if len(e.key) == 0 || !isAscending {
 			return 0, nil, fmt.Errorf("keys are out of order")
 		}
 		elements[i] = e
-		end = valueEnd
+		dataStart = valueEnd
 	}
 	return kind, elements, nil
 }
@@ -283,8 +290,8 @@ func (t *pageTree) walkBucket(e element, visit func(element) error) error {
 		return t.walk(root, nil, nil, 0, visit)
 	}
 	b := e.value[bucketHeaderSize:]
-	// An inline page has 0 as its ID (offset 0) and no overflow pages (offset 12).
-	if len(b) < pageHeaderSize || le.Uint64(b) != 0 || le.Uint32(b[12:]) != 0 {
+	// An inline page has 0 as its ID and no overflow pages.
+	if len(b) < pageHeaderSize || le.Uint64(b) != 0 || le.Uint32(b[pageOverflowOffset:]) != 0 {
 		return fmt.Errorf("bucket %q has an invalid header", e.key)
 	}
 	kind, elements, err := parseElements(b)
@@ -313,10 +320,10 @@ func (t *pageTree) markFreelist() error {
 	if err != nil {
 		return err
 	}
-	if kind := le.Uint16(b[8:]); kind != freelistPage {
+	if kind := le.Uint16(b[pageKindOffset:]); kind != freelistPage {
 		return fmt.Errorf("page %d is not a freelist page", t.meta.freelist)
 	}
-	n, ids := uint64(le.Uint16(b[10:])), b[pageHeaderSize:]
+	n, ids := uint64(le.Uint16(b[pageElementsOffset:])), b[pageHeaderSize:]
 	// 0xffff means that the count does not fit in the page header, and is the first element instead.
 	if n == 0xffff {
 		n, ids = le.Uint64(ids), ids[8:]

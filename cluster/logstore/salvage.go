@@ -64,19 +64,21 @@ func salvage(r io.ReaderAt, size int64, applied uint64) Salvaged {
 	}
 	s.scanPages(r, size)
 	s.orderEntries()
+	// s.LastCommand is now the last command that was found. recorded is the last one according to the
+	// stable store, and is higher if commands were lost.
 	recorded := s.recordedLastCommand()
 	// The tail is known if the current root page identifies the last command, or if every page that
 	// holds entries is intact.
 	if t, err := openTree(r, size); err == nil {
 		s.TailKnown = t.rootProvesTail() || t.hasAllLeaves()
 	} else {
-		// Without the meta pages, the current root is unknown. Trust the highest value of
-		// lastCommandKey if it is not 0 and no salvaged command comes after it.
-		s.TailKnown = damageEndsAtMeta(r, size) && recorded >= max(s.LastCommand, 1)
+		// Without the meta pages, the current root is unknown, so rely on the recorded index.
+		recordedIsPlausible := recorded > 0 && recorded >= s.LastCommand
+		s.TailKnown = damageEndsAtMeta(r, size) && recordedIsPlausible
 	}
 	s.LastCommand = max(s.LastCommand, recorded)
-	// The values of recordTxKey are the IDs of the transactions that have left a trace.
-	s.MayHideWrite = mayHideWrite(r, s.Values[string(recordTxKey)])
+	// The values of lastCommandTxKey are the IDs of the transactions that have left a trace.
+	s.MayHideWrite = mayHideWrite(r, s.Values[string(lastCommandTxKey)])
 	return s.Salvaged
 }
 
@@ -132,7 +134,7 @@ func (s *scanner) recordedLastCommand() uint64 {
 }
 
 // scanLeaf collects the intact elements of a page or an inline bucket.
-func (s *scanner) scanLeaf(b []byte, inline bool) {
+func (s *scanner) scanLeaf(b []byte, isInlineBucket bool) {
 	kind, elements, err := parseElements(b)
 	if err != nil {
 		return
@@ -142,8 +144,10 @@ func (s *scanner) scanLeaf(b []byte, inline bool) {
 	}
 	for _, e := range elements {
 		if e.isBucket {
-			if !inline && len(e.value) >= bucketHeaderSize+pageHeaderSize {
-				s.scanLeaf(e.value[bucketHeaderSize:], true)
+			if !isInlineBucket && len(e.value) >= bucketHeaderSize+pageHeaderSize {
+				// A small bucket has no page of its own. Its leaf is stored inline, in the value.
+				const inline = true
+				s.scanLeaf(e.value[bucketHeaderSize:], inline)
 			}
 			continue
 		}
@@ -183,7 +187,7 @@ func CopyWithOtherMeta(from, to string) error {
 		return err
 	}
 	defer f.Close()
-	valid, m, ok0 := readMeta(f, 0)
+	valid, m, ok0 := readMeta(f, 0) // replaced below if page 1 is the valid one
 	page1, m1, ok1 := readMeta(f, 1)
 	if ok0 == ok1 {
 		return errors.New("the log does not have exactly one valid meta page")

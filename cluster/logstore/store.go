@@ -252,7 +252,7 @@ func (s *Store) prepareWrite(tx *bbolt.Tx, size int) error {
 	}
 	// The file stores the index of the last command, from which Salvage can tell after damage whether
 	// commands were lost. Mark that index as still valid in this transaction.
-	if err := renewRecord(tx); err != nil {
+	if err := renewLastCommandTx(tx); err != nil {
 		return err
 	}
 	for key, value := range s.staged {

@@ -19,25 +19,25 @@ import (
 // Free pages hold earlier versions of the root and of the last leaf, so only pages that are in use
 // count as evidence.
 
-// recordTxKey is the stable store key for the ID of the last bbolt transaction in which the value of
-// lastCommandKey was known to be correct. After a downgrade, an older release of Shoal appends commands
-// without updating either key. The stored ID then lags behind the file's transaction ID, which reveals
-// that lastCommandKey is outdated. Like an index, the ID is encoded with entryKey.
-var recordTxKey = []byte("LastCommandTx")
+// lastCommandTxKey is the stable store key for the ID of the last bbolt transaction in which the value
+// of lastCommandKey was known to be correct. After a downgrade, an older release of Shoal appends
+// commands without updating either key. The stored ID then lags behind the file's transaction ID,
+// which reveals that lastCommandKey is outdated. Like an index, the ID is encoded with entryKey.
+var lastCommandTxKey = []byte("LastCommandTx")
 
 // recordLastCommand stores the index of the log's last command, and the ID of this transaction.
 func recordLastCommand(tx *bbolt.Tx, index uint64) error {
-	return errors.Join(put(tx, lastCommandKey, entryKey(index)), put(tx, recordTxKey, entryKey(uint64(tx.ID()))))
+	return errors.Join(put(tx, lastCommandKey, entryKey(index)), put(tx, lastCommandTxKey, entryKey(uint64(tx.ID()))))
 }
 
-// renewRecord advances recordTxKey to tx, provided that lastCommandKey was correct in the previous
-// transaction.
-func renewRecord(tx *bbolt.Tx) error {
+// renewLastCommandTx advances lastCommandTxKey to tx, provided that lastCommandKey was correct in the
+// previous transaction.
+func renewLastCommandTx(tx *bbolt.Tx) error {
 	id := uint64(tx.ID())
-	if !bytes.Equal(tx.Bucket(stableBucket).Get(recordTxKey), encodeStable(recordTxKey, entryKey(id-1))) {
+	if !bytes.Equal(tx.Bucket(stableBucket).Get(lastCommandTxKey), encodeStable(lastCommandTxKey, entryKey(id-1))) {
 		return nil
 	}
-	return put(tx, recordTxKey, entryKey(id))
+	return put(tx, lastCommandTxKey, entryKey(id))
 }
 
 // rootProvesTail reports whether the current root page identifies the log's last command. It does
@@ -57,8 +57,8 @@ func (t *pageTree) rootProvesTail() bool {
 		values[string(e.key)], _ = decodeStable(e.key, e.value)
 		return nil
 	})
-	recorded := values[string(lastCommandKey)] != nil && bytes.Equal(values[string(recordTxKey)], entryKey(t.meta.txID))
-	if recorded {
+	lastCommandIsCurrent := values[string(lastCommandKey)] != nil && bytes.Equal(values[string(lastCommandTxKey)], entryKey(t.meta.txID))
+	if lastCommandIsCurrent {
 		return true
 	}
 	// checkResult.add verifies each entry. Only its error is of interest here.
@@ -69,7 +69,7 @@ func (t *pageTree) rootProvesTail() bool {
 
 // lastLeafHasCommand reports whether the last leaf under a page is intact and holds a command.
 func (t *pageTree) lastLeafHasCommand(id uint64) (found bool) {
-	clear(t.used)
+	clear(t.used)                           // readPage rejects a page that is marked in t.used as read already
 	kind, elements, _ := t.readElements(id) // there are no elements after an error, such as a cycle
 	for kind == branchPage && len(elements) > 0 {
 		kind, elements, _ = t.readElements(elements[len(elements)-1].page)
@@ -89,7 +89,7 @@ func (t *pageTree) lastLeafHasCommand(id uint64) (found bool) {
 // because bbolt stores it inside the root page.
 func (t *pageTree) hasAllLeaves() (hasEntries bool) {
 	clear(t.used)
-	if t.markFreelist() != nil {
+	if t.markFreelist() != nil { // marks the free pages in t.used, so that the loop skips them
 		return false
 	}
 	for id := uint64(2); id < t.meta.pageCount; id++ {
@@ -140,17 +140,17 @@ func damageEndsAtMeta(r io.ReaderAt, size int64) bool {
 }
 
 // mayHideWrite reports whether a damaged meta page may belong to a transaction that left no trace.
-// The transactions parameter holds the salvaged values of recordTxKey. The two meta pages are
+// The transactions parameter holds the salvaged values of lastCommandTxKey. The two meta pages are
 // written in turn, so at most one transaction can follow that of the valid page. If that
 // transaction is among the salvaged values, nothing is hidden.
 func mayHideWrite(r io.ReaderAt, transactions [][]byte) bool {
-	_, m, ok0 := readMeta(r, 0)
+	_, valid, ok0 := readMeta(r, 0)
 	_, m1, ok1 := readMeta(r, 1)
 	if ok0 == ok1 {
 		return !ok0 // two valid pages hide nothing, and two damaged pages could hide anything
 	}
 	if ok1 {
-		m = m1
+		valid = m1
 	}
-	return !slices.ContainsFunc(transactions, func(id []byte) bool { return bytes.Equal(id, entryKey(m.txID+1)) })
+	return !slices.ContainsFunc(transactions, func(id []byte) bool { return bytes.Equal(id, entryKey(valid.txID+1)) })
 }

@@ -46,9 +46,9 @@ func Corpus(t *testing.T, dir string, update bool, register func(*state.Registry
 	CorpusOf(t, dir, update, register, register, scripts...)
 }
 
-// CorpusOf is like Corpus for commands that build on those of other packages. Only the kinds that
-// the function own adds must appear in a recording.
-func CorpusOf(t *testing.T, dir string, update bool, register, own func(*state.Registry), scripts ...Script) {
+// CorpusOf is like Corpus for commands that build on those of other packages. The register function
+// adds all commands, and registerOwn adds only those that must appear in a recording.
+func CorpusOf(t *testing.T, dir string, update bool, register, registerOwn func(*state.Registry), scripts ...Script) {
 	t.Helper()
 	for _, s := range scripts {
 		path := filepath.Join(dir, s.Name+".jsonl")
@@ -71,7 +71,7 @@ func CorpusOf(t *testing.T, dir string, update bool, register, own func(*state.R
 	// recording covers.
 	builtins := newRegistry(nil)
 	isBuiltin := func(kind string) bool { return builtins.Since(kind) > 0 } // Since is 0 for an unknown kind
-	missing := slices.DeleteFunc(newRegistry(own).Kinds(), isBuiltin)
+	missing := slices.DeleteFunc(newRegistry(registerOwn).Kinds(), isBuiltin)
 	for _, path := range files {
 		t.Run(strings.TrimSuffix(filepath.Base(path), ".jsonl"), func(t *testing.T) {
 			for _, kind := range replay(t, path, register) {
