@@ -61,7 +61,7 @@ type Revoker struct {
 // revocation is the content of revocationFile. Its exported fields are immutable once stored.
 type revocation struct {
 	Keep []string `json:"keep"` // IDs of the nodes that get new credentials
-	// Drop holds the IDs of the nodes to remove, in the order of Result.Removed.
+	// Drop holds the IDs of the nodes to remove. Result.Removed holds their names, in the same order.
 	Drop           []string             `json:"drop"`
 	KeepStreamKeys bool                 `json:"keepStreamKeys"`
 	Result         control.RevokeResult `json:"result"`
@@ -233,8 +233,8 @@ func (r *Revoker) attempt(ctx context.Context, job *revocation) error {
 	// Replace the CA first. Until then, a node with a stolen certificate could still receive the
 	// Raft log, which will contain the other new secrets.
 	steps := []func() error{func() error { return r.Agent.Rotate(ctx, job.Keep, job.Drop) }}
-	// Streams that a removed node's configuration file defined become ordinary streams, so that the
-	// last step can replace their keys.
+	// Forget comes next. It turns the streams that a removed node's configuration file defined into
+	// ordinary streams, so that the last step can replace their keys.
 	for _, id := range job.Drop {
 		steps = append(steps, func() error { return r.Forget(ctx, id, job.Keep) })
 	}

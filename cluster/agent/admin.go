@@ -67,7 +67,7 @@ func (a *Agent) Status(ctx context.Context, withHash bool) (control.Status, erro
 		// The member table is empty until a cluster is created, so list this node alone.
 		records = []members.Node{a.selfRecord()}
 	}
-	links := a.links()
+	links := a.links() // the status of the connection to each other node
 	for _, n := range records {
 		link := links[n.ID]
 		m := control.Member{
@@ -81,7 +81,7 @@ func (a *Agent) Status(ctx context.Context, withHash bool) (control.Status, erro
 			URL:      n.URL,
 			RTMP:     n.RTMP,
 			Address:  link.Address,
-			RTT:      link.RTT.Seconds() * 1000,
+			RTT:      link.RTT.Seconds() * 1000, // milliseconds
 			// Expected means that the node was admitted but has not connected yet.
 			Expected: n.Expected && !link.Alive,
 			Voter:    slices.Contains(status.Servers, cluster.Server{ID: n.ID, Voter: true}),
@@ -119,7 +119,7 @@ func (a *Agent) Promote(ctx context.Context, id string) error {
 	}
 	if chosen, _ := a.ChosenVoter(ctx); chosen != "" && len(toPromote) > 0 {
 		// Clear the choice of a single voter, or the autopilot would demote the new voters again.
-		if err := a.ChooseVoter(ctx, ""); err != nil {
+		if err := a.ChooseVoter(ctx, noChosenVoter); err != nil {
 			return err
 		}
 	}

@@ -117,7 +117,11 @@ func unreachableError(err error) error {
 
 // stageJoin creates a new node ID and key, and calls the request function to obtain credentials for
 // them. It stores the result in joiningDir, where the next Open finds it (see completeJoin).
-func (a *Agent) stageJoin(token ca.Token, hasData bool, request func(*ecdsa.PrivateKey, join.Self) (join.Credentials, error)) (err error) {
+func (a *Agent) stageJoin(
+	token ca.Token,
+	discardRecordings bool,
+	request func(*ecdsa.PrivateKey, join.Self) (join.Credentials, error),
+) (err error) {
 	if !a.joining.CompareAndSwap(false, true) {
 		return errors.New("this node is already joining a cluster")
 	}
@@ -135,7 +139,7 @@ func (a *Agent) stageJoin(token ca.Token, hasData bool, request func(*ecdsa.Priv
 	if err != nil {
 		return err
 	}
-	creds, err := join.Open(filepath.Join(staging, "cluster"))
+	credsStore, err := join.Open(filepath.Join(staging, "cluster"))
 	if err != nil {
 		return err
 	}
@@ -145,7 +149,7 @@ func (a *Agent) stageJoin(token ca.Token, hasData bool, request func(*ecdsa.Priv
 		return err
 	}
 	// Leave a marker that makes completeJoin move the recordings aside together with the catalog.
-	if hasData {
+	if discardRecordings {
 		if err := atomicfile.Write(filepath.Join(staging, discardFile), nil, 0o600); err != nil {
 			return fmt.Errorf("prepare join directory: %w", err)
 		}
@@ -159,7 +163,7 @@ func (a *Agent) stageJoin(token ca.Token, hasData bool, request func(*ecdsa.Priv
 		return err
 	}
 	// Store the cluster's generation and the credentials.
-	return errors.Join(cluster.StoreGeneration(staging, issued.Generation), creds.Save(issued))
+	return errors.Join(cluster.StoreGeneration(staging, issued.Generation), credsStore.Save(issued))
 }
 
 // Joined reports whether this node has joined a cluster that another node created.
@@ -283,33 +287,33 @@ func completeJoin(dataDir string) (promote bool, err error) {
 	if _, err := os.Stat(filepath.Join(dataDir, promoteFile)); err == nil {
 		promote = true
 	}
-	prepared := filepath.Join(dataDir, joiningDir, "cluster")
+	newClusterDir := filepath.Join(dataDir, joiningDir, "cluster")
 	if PreparedJoin(dataDir) == "" {
 		return promote, nil
 	}
 	// Old data is moved aside, never deleted. After a crash, the next start resumes here.
 	stamp := strings.ReplaceAll(time.Now().UTC().Format("20060102-150405.000"), ".", "-")
-	discarded := filepath.Join(dataDir, damage.DiscardedDirPrefix+stamp)
-	if err := os.Mkdir(discarded, 0o700); err != nil {
+	discardedDir := filepath.Join(dataDir, damage.DiscardedDirPrefix+stamp)
+	if err := os.Mkdir(discardedDir, 0o700); err != nil {
 		return false, fmt.Errorf("move old data aside: %w", err)
 	}
 	names := []string{"cluster", "posters"}
 	discardsRecordings := !isMissing(filepath.Join(dataDir, joiningDir, discardFile))
 	if discardsRecordings {
 		names = append(names, "recordings", "recordings-spool")
-	} else if err := keepOfflineChanges(filepath.Join(dataDir, "cluster"), prepared); err != nil {
+	} else if err := keepOfflineChanges(filepath.Join(dataDir, "cluster"), newClusterDir); err != nil {
 		return false, fmt.Errorf("keep changes made without quorum: %w", err)
 	}
 	for _, name := range names {
-		err := os.Rename(filepath.Join(dataDir, name), filepath.Join(discarded, name))
+		err := os.Rename(filepath.Join(dataDir, name), filepath.Join(discardedDir, name))
 		if name == "recordings" && errors.Is(err, syscall.EBUSY) { // a mounted disk cannot be renamed
-			err = moveRecordingsAside(filepath.Join(dataDir, name), filepath.Base(discarded))
+			err = moveRecordingsAside(filepath.Join(dataDir, name), filepath.Base(discardedDir))
 		}
 		if err != nil && !errors.Is(err, fs.ErrNotExist) {
 			return false, fmt.Errorf("move old data aside: %w", err)
 		}
 	}
-	if err := os.Rename(prepared, filepath.Join(dataDir, "cluster")); err != nil {
+	if err := os.Rename(newClusterDir, filepath.Join(dataDir, "cluster")); err != nil {
 		return false, fmt.Errorf("complete join: %w", err)
 	}
 	return promote, os.RemoveAll(filepath.Join(dataDir, joiningDir))

@@ -111,8 +111,10 @@ func (a *Agent) servePairing(c transport.JoinConn) {
 		return // members try their code on every node that they discover
 	}
 	ctx := context.Background() // the connection has deadlines
-	keepsRecordings := a.rejoins(pairing.Token)
-	if !keepsRecordings {
+	// A node that returns to its own cluster skips the checks and keeps its recordings.
+	isRejoin := a.rejoins(pairing.Token)
+	keepsRecordings := isRejoin
+	if !isRejoin {
 		err = errors.Join(a.checkCanJoin(ctx), offer.checkJoin(ctx))
 		// If this node's catalog has no videos or users of its own, the new cluster may import the
 		// node's recordings. Otherwise, or if IsPristine fails, the recordings are moved aside
@@ -120,6 +122,7 @@ func (a *Agent) servePairing(c transport.JoinConn) {
 		keepsRecordings, _ = catalog.New(a.node, a.node).IsPristine(ctx)
 	}
 	if err == nil {
+		// stageJoin calls the function to obtain credentials, and stores them for the next start.
 		err = a.stageJoin(pairing.Token, !keepsRecordings, func(key *ecdsa.PrivateKey, self join.Self) (join.Credentials, error) {
 			// Also advertise the address at which the member reached this node. Behind a cloud
 			// provider's NAT, none of the node's own addresses is reachable.
@@ -150,8 +153,8 @@ func prependAddress(address string, addresses []string) []string {
 	if address == "" || slices.Contains(addresses, address) {
 		return addresses
 	}
-	// A member record holds at most 16 addresses.
-	return append([]string{address}, addresses[:min(len(addresses), 15)]...)
+	const maxRecordAddresses = 16 // the limit of a member record
+	return append([]string{address}, addresses[:min(len(addresses), maxRecordAddresses-1)]...)
 }
 
 // Add dials a node that has called AwaitPairing, and admits it to this node's cluster. Without an

@@ -23,6 +23,7 @@ const rediscoverInterval = 3 * time.Second
 // addresses. It starts together with the transport instead of in Run, because a starting node has
 // to find its peers to reach a quorum.
 func (a *Agent) runDiscovery(ctx context.Context) {
+	// Use only the interfaces on which this node's socket can be reached.
 	interfaces, ok := discover.Reach(a.Addr().IP)
 	if !ok {
 		return
@@ -63,9 +64,10 @@ func addressHints(found []discover.Result, cluster string, subnets []net.Addr) m
 	return byNode
 }
 
-// onLink reports whether an address is in one of the subnets. It returns false for link-local
-// addresses. Members do not advertise those, so the transport would treat such a connection as
-// coming from a non-member and apply stricter limits.
+// onLink reports whether an address is in one of the subnets. It returns false for loopback
+// addresses and for link-local IPv6 addresses, which are the ones with a zone. Members do not
+// advertise link-local addresses, so the transport would treat such a connection as coming from a
+// non-member and apply stricter limits.
 func onLink(address string, subnets []net.Addr) bool {
 	addrPort, err := netip.ParseAddrPort(address)
 	if err != nil {

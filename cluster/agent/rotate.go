@@ -150,15 +150,15 @@ func (a *Agent) Rotate(ctx context.Context, keep, drop []string) error {
 	}
 	// Compare keep and drop with the current members. The two lists can be outdated if this node was
 	// switched off or downgraded after PlanRotation made them.
-	var peers, stolen []members.Node
+	var keptPeers, toRemove []members.Node
 	for _, n := range records {
 		switch {
 		case slices.Contains(drop, n.ID):
-			stolen = append(stolen, n)
+			toRemove = append(toRemove, n)
 		case !slices.Contains(keep, n.ID):
 			return fmt.Errorf("node %s has joined since the revocation began", n.Name)
 		case n.ID != a.id:
-			peers = append(peers, n)
+			keptPeers = append(keptPeers, n)
 		}
 	}
 	if !a.isMajority(keep) {
@@ -173,13 +173,13 @@ func (a *Agent) Rotate(ctx context.Context, keep, drop []string) error {
 		}
 		return ErrMustRestart
 	}
-	for _, n := range stolen {
+	for _, n := range toRemove {
 		if err := a.members.Remove(ctx, n.ID); err != nil {
 			return fmt.Errorf("remove node %s: %w", n.Name, err)
 		}
 	}
 	a.updatePeers(ctx)
-	return a.replaceCA(ctx, keep, peers)
+	return a.replaceCA(ctx, keep, keptPeers)
 }
 
 // replaceCA creates a new CA and issues credentials from it to this node and its peers. The peers

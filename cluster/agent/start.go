@@ -28,7 +28,7 @@ const (
 func (a *Agent) AwaitState(ctx context.Context, setUp func(context.Context) error) (deferred bool, err error) {
 	waitCtx, cancel := context.WithCancel(ctx)
 	defer cancel()
-	if a.hasLocalState() {
+	if a.mayServeLocalState() {
 		go a.enforceStateTimeout(waitCtx, cancel)
 	}
 	err = a.node.Ready(waitCtx)
@@ -36,13 +36,14 @@ func (a *Agent) AwaitState(ctx context.Context, setUp func(context.Context) erro
 	if ready {
 		err = setUp(ctx)
 	}
-	// The set-up after a forced promotion has succeeded, so the next start need not repeat it.
+	// After a forced promotion, which makes this node the only voter, a marker file sets a.promoted at
+	// each start. The set-up has now succeeded, so remove the marker.
 	if err == nil && a.promoted {
 		marker := filepath.Join(a.opts.Data, promotedFile)
 		return false, errors.Join(os.Remove(marker), atomicfile.Sync(filepath.Dir(marker)))
 	}
 	// Set-up can be deferred only on a working cluster member that has a copy of the state.
-	if err == nil || ctx.Err() != nil || a.node.Err() != nil || !a.hasLocalState() {
+	if err == nil || ctx.Err() != nil || a.node.Err() != nil || !a.mayServeLocalState() {
 		return false, err
 	}
 	// If setUp itself failed, and not for a temporary reason, trying it later would not help.
@@ -58,11 +59,11 @@ func (a *Agent) AwaitState(ctx context.Context, setUp func(context.Context) erro
 	return true, nil
 }
 
-// hasLocalState reports whether the node may serve its copy of the state without quorum. The cluster
-// must have other nodes, the node must not be completing a forced promotion, and it must have
-// applied at least one log entry. A stale copy, which has lost changes to disk damage, does not
+// mayServeLocalState reports whether the node may serve its copy of the state without quorum. The
+// cluster must have other nodes, the node must not be completing a forced promotion, and it must
+// have applied at least one log entry. A stale copy, which has lost changes to disk damage, does not
 // qualify, because it could show videos that have since been made private.
-func (a *Agent) hasLocalState() bool {
+func (a *Agent) mayServeLocalState() bool {
 	return a.Several() && !a.promoted && a.node.Index() > 0 && !a.node.Status().Stale
 }
 

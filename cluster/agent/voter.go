@@ -24,6 +24,9 @@ const (
 	// an event while it is cut off from the only voter.
 	voterCommandSet = state.CommandSet040
 
+	// noChosenVoter is the ID for ChooseVoter that lets the autopilot choose the voters.
+	noChosenVoter = ""
+
 	handOverPollInterval = 100 * time.Millisecond
 )
 
@@ -33,8 +36,9 @@ var VoterDeclaration = siteconfig.PublishesNothing(voterSetting)
 // ChosenVoter returns the member that an administrator has made the only voter, or "" if the
 // autopilot chooses the voters.
 func (a *Agent) ChosenVoter(ctx context.Context) (string, error) {
+	// voterChoice returns the stored setting, or nil if it is unset or could not be read.
 	id, err := a.voterChoice(ctx)
-	// The setting is nil if it is unset or could not be read. Ignore a choice whose node was removed.
+	// Ignore a choice whose node was removed.
 	if id == nil || !a.MayBeMember(ctx, *id) {
 		return "", err
 	}
@@ -55,7 +59,7 @@ func (a *Agent) ChooseVoter(ctx context.Context, id string) error {
 		return err
 	case a.UnreachableVoter() != "":
 		return errVoterUnreachable
-	case id == "":
+	case id == noChosenVoter:
 		return settings.Delete(ctx, voterSetting)
 	case i < 0:
 		return members.ErrNoMember
@@ -91,17 +95,18 @@ func (a *Agent) removeChosenVoter(ctx context.Context, id string) error {
 	if err != nil {
 		return err
 	}
-	return a.ChooseVoter(ctx, "")
+	return a.ChooseVoter(ctx, noChosenVoter)
 }
 
 // AtVenue reports whether a node is expected to keep working while it is cut off from the cluster,
-// like a computer at an event venue. If an administrator has chosen a voter, that is true of every
-// node except the voter. Otherwise it is true of none. AtVenue does no I/O.
+// like a computer at an event venue. If an administrator has chosen a voter and that node has its
+// vote, this is true of every other node. Otherwise it is true of none. AtVenue does no I/O.
 func (a *Agent) AtVenue(id string) bool {
 	voter := a.cachedVoter.Load()
 	return voter != nil && *voter != id && a.votes(*voter)
 }
 
+// votes reports whether the node is a voter in Raft's current configuration.
 func (a *Agent) votes(id string) bool {
 	return slices.Contains(a.node.Servers(), cluster.Server{ID: id, Voter: true})
 }

@@ -92,7 +92,7 @@ func Plan(self string, members []Member, servers []Server, replaceAfter time.Dur
 	// apply.
 	for _, m := range members {
 		if m.Chosen && byID[m.ID].Healthy > 0 {
-			return handOver(self, m.ID, r.voters, r.deadVoters)
+			return handOver(self, m.ID, r.voters, r.unreachableVoters)
 		}
 	}
 	if step := r.adjustVoters(r.candidates(members, replaceAfter)); step.Act != Nothing {
@@ -103,14 +103,14 @@ func Plan(self string, members []Member, servers []Server, replaceAfter time.Dur
 
 // roster compares Raft's configuration with the members. Its lists hold node IDs, sorted by ID.
 type roster struct {
-	self             string
-	byID             map[string]Member
-	isVoter          map[string]bool // has an entry for every server in Raft's configuration
-	voters           []string
-	deadVoters       []string // members that vote and are unreachable
-	nonMembers       []string // servers that are no longer members
-	aliveVoters      int
-	needsReplacement bool // a voter has been unreachable for at least replaceAfter
+	self              string
+	byID              map[string]Member
+	isVoter           map[string]bool // has an entry for every server in Raft's configuration
+	voters            []string
+	unreachableVoters []string // only those that are still members
+	nonMembers        []string // servers that are no longer members
+	reachableVoters   int
+	needsReplacement  bool // a voter has been unreachable for at least replaceAfter
 }
 
 func newRoster(self string, byID map[string]Member, servers []Server, replaceAfter time.Duration) *roster {
@@ -127,9 +127,9 @@ func newRoster(self string, byID map[string]Member, servers []Server, replaceAft
 		r.voters = append(r.voters, s.ID)
 		switch {
 		case s.ID == self || m.Healthy > 0:
-			r.aliveVoters++
+			r.reachableVoters++
 		case isMember && m.Healthy == 0:
-			r.deadVoters = append(r.deadVoters, s.ID)
+			r.unreachableVoters = append(r.unreachableVoters, s.ID)
 			r.needsReplacement = r.needsReplacement || m.Gone >= replaceAfter
 		}
 	}
@@ -137,7 +137,7 @@ func newRoster(self string, byID map[string]Member, servers []Server, replaceAft
 }
 
 // hasQuorum reports whether the reachable voters are a majority.
-func (r *roster) hasQuorum() bool { return r.aliveVoters > len(r.voters)/2 }
+func (r *roster) hasQuorum() bool { return r.reachableVoters > len(r.voters)/2 }
 
 // candidates returns the non-voters that could be promoted. Media nodes come before witnesses, and
 // otherwise the order of members is kept.
@@ -163,7 +163,7 @@ func (r *roster) adjustVoters(candidates []string) Step {
 	case voterCount%2 == 0:
 		return r.reachOddCount(candidates)
 	case r.needsReplacement && len(candidates) > 0 && voterCount <= maxVoters:
-		return Step{Promote, candidates[0]} // the next step demotes the dead voter
+		return Step{Promote, candidates[0]} // the next step demotes the unreachable voter
 	case voterCount+2 <= maxVoters && len(candidates) >= 2:
 		// Grow by two voters. The next step promotes the second.
 		return Step{Promote, candidates[0]}
@@ -177,9 +177,9 @@ func (r *roster) reachOddCount(candidates []string) Step {
 	if len(candidates) > 0 && len(r.voters) < maxVoters {
 		return Step{Promote, candidates[0]}
 	}
-	if len(r.deadVoters) > 0 {
+	if len(r.unreachableVoters) > 0 {
 		byDowntime := func(a, b string) int { return cmp.Compare(r.byID[a].Gone, r.byID[b].Gone) }
-		return Step{Demote, slices.MaxFunc(r.deadVoters, byDowntime)}
+		return Step{Demote, slices.MaxFunc(r.unreachableVoters, byDowntime)}
 	}
 	if id := pickDemotion(r.voters, r.self, r.byID); id != "" {
 		return Step{Demote, id}
@@ -205,7 +205,7 @@ func (r *roster) moveLeadership() Step {
 
 // handOver returns the next step toward making the chosen node the only voter. That node demotes the
 // others once it leads, because Raft shuts down a leader that demotes itself.
-func handOver(self, chosen string, voters, deadVoters []string) Step {
+func handOver(self, chosen string, voters, unreachableVoters []string) Step {
 	switch {
 	case !slices.Contains(voters, chosen):
 		return Step{Act: Promote, Node: chosen}
@@ -213,7 +213,7 @@ func handOver(self, chosen string, voters, deadVoters []string) Step {
 		return Step{Act: Transfer, Node: chosen}
 	}
 	// Demote unreachable voters first, so that the reachable ones remain a majority.
-	for _, id := range slices.Concat(deadVoters, voters) {
+	for _, id := range slices.Concat(unreachableVoters, voters) {
 		if id != self {
 			return Step{Act: Demote, Node: id}
 		}

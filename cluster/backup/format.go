@@ -139,7 +139,7 @@ func (bw *writer) writeSection(s section, fill func(io.Writer) (sectionEnd, erro
 	if err := bw.writeJSON(kindSection, s); err != nil {
 		return sectionEnd{}, err
 	}
-	data := &recordWriter{records: bw}
+	data := &sectionDataWriter{records: bw}
 	w := bufio.NewWriterSize(data, maxDataRecord)
 	trailer, err := fill(w)
 	if err == nil {
@@ -155,13 +155,13 @@ func (bw *writer) writeSection(s section, fill func(io.Writer) (sectionEnd, erro
 // writeLast writes the final record.
 func (bw *writer) writeLast() error { return bw.writeRecord(kindLast, bw.hash.Sum(nil)) }
 
-// recordWriter splits a section's bytes into data records.
-type recordWriter struct {
+// sectionDataWriter splits a section's bytes into data records.
+type sectionDataWriter struct {
 	records      *writer
 	writtenBytes int64
 }
 
-func (p *recordWriter) Write(content []byte) (n int, err error) {
+func (p *sectionDataWriter) Write(content []byte) (n int, err error) {
 	for len(content) > 0 {
 		chunk := content[:min(len(content), maxDataRecord)]
 		if err := p.records.writeRecord(kindData, chunk); err != nil {

@@ -47,7 +47,7 @@ type Target struct {
 	Staged func(dataDir string, s Summary) error
 	Log    *slog.Logger
 
-	mediaDir string // where Prepare unpacks the recordings; "" to stage them with the rest
+	mediaDir string // where the recordings are unpacked; "" for the staging directory
 }
 
 // Restored is the result of Restore. Gone lists the old cluster's members, which were removed.
@@ -89,12 +89,12 @@ func Restore(ctx context.Context, in io.Reader, t Target) (result Restored, err 
 			err = errors.Join(err, fmt.Errorf("restore backup: %w", rerr))
 		}
 	}()
-	recordings := filepath.Join(t.Data, t.Recordings)
-	hasRecordings := t.Recordings != "" && exists(recordings)
-	if hasRecordings {
+	recordingsDir := filepath.Join(t.Data, t.Recordings)
+	hasRecordingsDir := t.Recordings != "" && exists(recordingsDir)
+	if hasRecordingsDir {
 		// Unpack the recordings inside the existing directory. It may be on another disk, to which
 		// files could not be renamed from the staging directory.
-		t.mediaDir = filepath.Join(recordings, preparedMediaDir)
+		t.mediaDir = filepath.Join(recordingsDir, preparedMediaDir)
 		_ = os.RemoveAll(t.mediaDir) // a failed disk matters only if the backup has media
 		defer os.RemoveAll(t.mediaDir)
 	}
@@ -107,7 +107,8 @@ func Restore(ctx context.Context, in io.Reader, t Target) (result Restored, err 
 	if result.Summary, err = readBackup(ctx, in, u.open); err != nil {
 		return result, err
 	}
-	// Start a new generation, so that any surviving nodes of the old cluster are rejected.
+	// Nodes connect only to nodes with the same generation number. Use a higher one than the backup's
+	// header has, so that any surviving nodes of the old cluster are rejected.
 	result.Generation = result.Header.Generation + 1
 	if result.Node, _, err = cluster.Restore(stage, filepath.Join(stage, stateFile), result.Generation, t.Registry); err != nil {
 		return result, err
@@ -120,8 +121,8 @@ func Restore(ctx context.Context, in io.Reader, t Target) (result Restored, err 
 			return result, fmt.Errorf("restore backup: %w", err)
 		}
 	}
-	if hasRecordings {
-		if err := t.addRecordings(t.mediaDir, recordings); err != nil {
+	if hasRecordingsDir {
+		if err := t.addRecordings(t.mediaDir, recordingsDir); err != nil {
 			return result, fmt.Errorf("restore recordings: %w", err)
 		}
 	}

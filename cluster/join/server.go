@@ -170,8 +170,8 @@ var errTooManyFailures = &RefusedError{"Too many invalid tokens from this addres
 func (s *Server) admit(ctx context.Context, c Conn) (*response, error) {
 	// Failures are counted per address prefix, so that a machine cannot evade the limit by changing
 	// its IPv6 address.
-	network := listen.ClientPrefix(listen.HostOf(c.RemoteAddr()), listen.MachineBits)
-	if !s.failures.allow(network, time.Now()) {
+	clientPrefix := listen.ClientPrefix(listen.HostOf(c.RemoteAddr()), listen.MachineBits)
+	if !s.failures.allow(clientPrefix, time.Now()) {
 		return nil, errTooManyFailures
 	}
 	var req request
@@ -187,14 +187,14 @@ func (s *Server) admit(ctx context.Context, c Conn) (*response, error) {
 	if len(req.CSR) > 4<<10 || len(req.Token) > 64 {
 		return nil, members.ErrInvalid
 	}
-	key, err := s.verifyProof(ctx, c, &req)
+	tokenKey, err := s.verifyProof(ctx, c, &req)
 	if err != nil {
 		if errors.Is(err, members.ErrNoToken) {
-			s.failures.recordFailure(network, time.Now())
+			s.failures.recordFailure(clientPrefix, time.Now())
 		}
 		return nil, err
 	}
-	keyDigest, err := ca.RequestKey(req.CSR) // fingerprint of the public key
+	publicKeyDigest, err := ca.RequestKey(req.CSR)
 	if err != nil {
 		return nil, errInvalidRequest
 	}
@@ -211,7 +211,7 @@ func (s *Server) admit(ctx context.Context, c Conn) (*response, error) {
 		ID: req.Self.ID, Name: req.Self.Name, Addresses: req.Self.Addresses, Site: req.Self.Site, URL: req.Self.URL, RTMP: req.Self.RTMP,
 		Version: req.Self.Version, Wire: req.Self.Wire, Command: req.Self.Command, Schemas: req.Self.Schemas,
 	}
-	if err := s.admitWithRetry(ctx, req.Token, key, keyDigest, node); err != nil {
+	if err := s.admitWithRetry(ctx, req.Token, tokenKey, publicKeyDigest, node); err != nil {
 		return nil, err
 	}
 	s.log.Info("node joined the cluster", "node", node.ID, "name", node.Name)
@@ -236,8 +236,9 @@ func (s *Server) admit(ctx context.Context, c Conn) (*response, error) {
 	return resp, nil
 }
 
-// verifyProof verifies the request's proof and returns the token's key. It returns
-// members.ErrNoToken if the token is unknown or the proof is wrong.
+// verifyProof verifies the request's proof, an HMAC that shows that the client knows the token's
+// secret. It returns the token's key, which is the hash of that secret. It returns members.ErrNoToken
+// if the token is unknown or the proof is wrong.
 func (s *Server) verifyProof(ctx context.Context, c Conn, req *request) (key []byte, err error) {
 	if key, err = s.members.Key(ctx, req.Token); err != nil {
 		return nil, err
@@ -254,9 +255,9 @@ func (s *Server) verifyProof(ctx context.Context, c Conn, req *request) (key []b
 
 // admitWithRetry admits a node. It retries after an unknown outcome, which is safe because Admit is
 // idempotent.
-func (s *Server) admitWithRetry(ctx context.Context, token string, key, keyDigest []byte, n members.Node) error {
+func (s *Server) admitWithRetry(ctx context.Context, tokenID string, tokenKey, publicKeyDigest []byte, n members.Node) error {
 	for {
-		err := s.members.Admit(ctx, token, key, keyDigest, n)
+		err := s.members.Admit(ctx, tokenID, tokenKey, publicKeyDigest, n)
 		if !errors.Is(err, state.ErrUnknownOutcome) {
 			return err
 		}

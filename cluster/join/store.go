@@ -60,7 +60,7 @@ type Credentials struct {
 // Store holds a node's credentials. It is safe for concurrent use.
 type Store struct {
 	dir string
-	now func() time.Time
+	now func() time.Time // the system clock, which the methods Now and issueTime correct
 	// clusterTime is nil until UseClusterTime is called.
 	clusterTime func() time.Time
 
@@ -302,10 +302,10 @@ func (s *Store) renewalRequest() (*ecdsa.PrivateKey, []byte, error) {
 	return ca.Request()
 }
 
-// renew replaces the node's certificate and key, and advances the stored issue time to now if that is
-// later. While the CA is being replaced, it refuses a new key, because the certificate from the next
-// CA is valid only for the current key.
-func (s *Store) renew(leaf []byte, key *ecdsa.PrivateKey, now time.Time) error {
+// renew replaces the node's certificate and key, and advances the stored issue time (Credentials.Now)
+// to issuedAt if that is later. While the CA is being replaced, it refuses a new key, because the
+// certificate from the next CA is valid only for the current key.
+func (s *Store) renew(leaf []byte, key *ecdsa.PrivateKey, issuedAt time.Time) error {
 	s.writeMu.Lock()
 	defer s.writeMu.Unlock()
 	c, ok := s.Have()
@@ -316,8 +316,8 @@ func (s *Store) renew(leaf []byte, key *ecdsa.PrivateKey, now time.Time) error {
 		return errors.New("the cluster CA is being replaced")
 	}
 	c.Leaf, c.Key = leaf, key
-	if now.After(c.Now) {
-		c.Now = now
+	if issuedAt.After(c.Now) {
+		c.Now = issuedAt
 	}
 	if err := s.Save(c); err != nil {
 		return err

@@ -16,8 +16,9 @@ import (
 const connectTimeout = 24 * time.Hour
 
 // storedNode is a node's stored record, which is JSON in the "facts" column of the member table.
-// Until the node first announces itself, the record also identifies the token and key with which it
-// was admitted. The updateNode command stores only the nodeInfo, and so clears those two fields.
+// Until the node first announces itself, the record also identifies the token and the public key
+// with which it was admitted. The updateNode command stores only the nodeInfo, and so clears those
+// two fields.
 type storedNode struct {
 	nodeInfo
 	Token   string `json:"token,omitempty"`
@@ -33,7 +34,7 @@ func (n storedNode) encode() (string, error) {
 // left is kept, so that a node can retry its join if it missed the response.
 type createToken struct {
 	ID   string `json:"id"`
-	Key  []byte `json:"key"`
+	Key  []byte `json:"key"` // SHA-256 of the token's secret
 	Role string `json:"role"`
 	TTL  int64  `json:"ttl"` // milliseconds
 	Uses int    `json:"uses"`
@@ -55,9 +56,9 @@ func (c createToken) Apply(tx *state.Tx) (any, error) {
 // admitNode adds a node that has presented a token. Repeating the same request succeeds without
 // using the token again.
 type admitNode struct {
-	Token   string   `json:"token"`
-	Key     []byte   `json:"key"`
-	ID      string   `json:"id"`
+	Token   string   `json:"token"`   // the token's ID
+	Key     []byte   `json:"key"`     // SHA-256 of the token's secret
+	ID      string   `json:"id"`      // the node's ID
 	Request []byte   `json:"request"` // SHA-256 of the node's public key
 	Facts   nodeInfo `json:"facts"`   // the node's metadata
 }

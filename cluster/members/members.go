@@ -183,12 +183,12 @@ func (m *Members) Key(ctx context.Context, id string) (key []byte, err error) {
 // Admit adds a node with the token's role. The node is marked as Expected (not connected yet) until
 // it calls Update. A rejection is a *state.Refusal.
 //
-// The keyFingerprint parameter is the fingerprint of the public key in the node's certificate
-// request (see ca.RequestKey). While the node is Expected and the token has not expired, repeating
-// the call with the same fingerprint succeeds without using the token again. The call can therefore
-// be retried after state.ErrUnknownOutcome.
-func (m *Members) Admit(ctx context.Context, token string, key, keyFingerprint []byte, n Node) error {
-	_, err := m.proposer.Propose(ctx, admitNode{token, key, n.ID, keyFingerprint, n.info()})
+// tokenKey is the SHA-256 of the token's secret. publicKeyDigest identifies the public key in the
+// node's certificate request (see ca.RequestKey). While the node is Expected and the token has not
+// expired, repeating the call with the same digest succeeds without using the token again. The call
+// can therefore be retried after state.ErrUnknownOutcome.
+func (m *Members) Admit(ctx context.Context, tokenID string, tokenKey, publicKeyDigest []byte, n Node) error {
+	_, err := m.proposer.Propose(ctx, admitNode{tokenID, tokenKey, n.ID, publicKeyDigest, n.info()})
 	return err
 }
 
