@@ -86,7 +86,7 @@ type Announcer struct {
 	interfaces func() ([]net.Interface, error)
 	log        *slog.Logger
 
-	servers       map[int]*responder // by interface index; owned by Run
+	servers       map[int]*responder // mDNS servers, by interface index; owned by Run
 	failureLogged map[int]bool       // interfaces whose failure has been logged
 	hadIPv4       map[int]bool       // whether each interface had IPv4 when its server started
 }
@@ -202,9 +202,8 @@ type zone struct {
 func (z *zone) Records(q dns.Question) []dns.RR {
 	n := z.node()
 	host := n.ID + "." + domain + "."
-	// isOurQuery matches the names of Shoal's service. Stay silent for any name other than those and
-	// the host name, and also if the node's details are invalid.
-	isOurName := isOurQuery(q.Name) || strings.EqualFold(q.Name, host)
+	// Stay silent for any other name, and also if the node's details are invalid.
+	isOurName := isServiceName(q.Name) || strings.EqualFold(q.Name, host)
 	if !isOurName || n.validate() != nil {
 		return nil
 	}

@@ -79,9 +79,9 @@ func addresses(i net.Interface) ([]net.IP, error) {
 	return out, nil
 }
 
-// isOurQuery reports whether a query is for this service or for the list of services. DNS names are
+// isServiceName reports whether a query is for this service or for the list of services. DNS names are
 // case-insensitive.
-func isOurQuery(name string) bool {
+func isServiceName(name string) bool {
 	name = strings.ToLower(name)
 	return strings.HasSuffix("."+name, suffix) || name == "_services._dns-sd._udp."+domain+"."
 }

@@ -11,7 +11,7 @@ import (
 
 const (
 	maxMessageSize = 9000    // RFC 6762, section 17
-	unicastBit     = 1 << 15 // in a question's class; section 5.4
+	unicastBit     = 1 << 15 // in a question's class, asks for a unicast reply; section 5.4
 )
 
 // responder answers queries on one interface. The mdns library's server is not used, because phones
@@ -28,7 +28,8 @@ func startResponder(z *zone) (*responder, error) {
 	r := &responder{zone: z}
 	var errs []error
 	for _, network := range []string{"udp4", "udp6"} {
-		group := multicastGroups[network == "udp6"]
+		isIPv6 := network == "udp6"
+		group := multicastGroups[isIPv6]
 		conn, err := net.ListenMulticastUDP(network, &z.iface, &group)
 		if err != nil {
 			errs = append(errs, err)
@@ -83,9 +84,8 @@ func (z *zone) reply(query *dns.Msg, from, group *net.UDPAddr) (reply *dns.Msg, 
 	wantsMulticast := false
 	for _, q := range query.Question {
 		records := z.Records(q)
-		// isOurQuery matches the names of Shoal's service. The only other name that has records is
-		// the node's host name.
-		isForHost := len(records) > 0 && !isOurQuery(q.Name)
+		// Besides the names of Shoal's service, only the node's host name has records.
+		isForHost := len(records) > 0 && !isServiceName(q.Name)
 		// Each socket also receives the queries that arrive on other interfaces. Answer a query for
 		// the host name only if the client is on this interface, because a browser uses the first
 		// address that it gets. Service queries need no such check: a node tries every address.

@@ -41,7 +41,8 @@ func Check(addr netip.Addr) error {
 	_, socketErr := os.Stat(HelperSocket)
 	// Under systemd, a missing socket is not a problem, because it is created when Shoal starts.
 	_, systemdErr := os.Stat("/run/systemd/system")
-	if !privileged() && socketErr != nil && systemdErr != nil {
+	hasHelper := socketErr == nil || systemdErr == nil
+	if !privileged() && !hasHelper {
 		return Problem{Code: NoPrivilege}
 	}
 	return nil
@@ -61,10 +62,11 @@ func findInterface(addr netip.Addr) (*net.Interface, error) {
 		}
 		for _, a := range addrs {
 			p, _ := netip.ParsePrefix(a.String())
-			// The floating IP is always added with a single-host prefix, such as /32.
-			if p.Addr() == addr && (!p.IsSingleIP() || isRegularAddr(a)) {
-				// The machine already has addr as a regular address. Holding it as the floating IP
-				// would give it a lifetime, and it would expire.
+			// The interface may have addr because this node holds the floating IP, which is always added
+			// with a single-host prefix such as /32. With any other prefix, addr is a regular address.
+			hasAsRegularAddr := p.Addr() == addr && (!p.IsSingleIP() || isRegularAddr(a))
+			if hasAsRegularAddr {
+				// Holding it as the floating IP would give it a lifetime, and it would expire.
 				return nil, Problem{InUse, i.HardwareAddr.String()}
 			}
 			isConnected := i.Flags&net.FlagRunning != 0

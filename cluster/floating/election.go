@@ -60,7 +60,8 @@ func (all reports) holder() string {
 // address, or the best eligible node if none is healthy.
 func (all reports) shouldHold(self string) bool {
 	local, holder := all[self], all.holder()
-	if !local.Eligible || holder != "" && holder != self {
+	isHeldByOther := holder != "" && holder != self
+	if !local.Eligible || isHeldByOther {
 		return false
 	}
 	if holder == self && (local.Healthy || local.Streams > 0) {
@@ -68,9 +69,10 @@ func (all reports) shouldHold(self string) bool {
 	}
 	bestHealthy := all.best(func(_ string, r report) bool { return r.Eligible && r.Healthy })
 	if holder == self {
-		return bestHealthy == ""
+		return bestHealthy == "" // this node is unhealthy and has no streams
 	}
-	return self == cmp.Or(bestHealthy, all.best(func(_ string, r report) bool { return r.Eligible }))
+	bestEligible := all.best(func(_ string, r report) bool { return r.Eligible })
+	return self == cmp.Or(bestHealthy, bestEligible)
 }
 
 // hasOtherHolder reports whether any node knows of a holder other than self.

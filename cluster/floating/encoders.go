@@ -63,13 +63,13 @@ func (s *encoderResetter) run(ctx context.Context) {
 // connections. It rereads the stored list each time, because a node that has just started may still
 // be replaying its log.
 func (s *encoderResetter) step(ctx context.Context, addr netip.Addr) {
-	value, err := s.loadStored(ctx)
+	firstRead, err := s.loadStored(ctx)
 	if err != nil {
 		return
 	}
 	var stored []encoderConn
-	if value != nil {
-		stored = *value
+	if firstRead != nil {
+		stored = *firstRead
 	}
 	localConns := s.localConns(addr)
 	sentReset := s.resetStaleConns(addr, stored, localConns)
@@ -83,13 +83,13 @@ func (s *encoderResetter) step(ctx context.Context, addr netip.Addr) {
 	if err := s.manager.agent.Node().Consistent(ctx); err != nil {
 		return
 	}
-	current, err := s.loadStored(ctx)
+	secondRead, err := s.loadStored(ctx)
 	if err != nil {
 		return
 	}
 	// Comparing the pointers is enough, because loadStored returns the same pointer until the
 	// setting changes.
-	if current != value {
+	if secondRead != firstRead {
 		return // the stored list has changed; the next step handles it
 	}
 	if err := s.manager.settings.Set(ctx, encodersSetting, localConns); err != nil {
@@ -102,22 +102,22 @@ func (s *encoderResetter) step(ctx context.Context, addr netip.Addr) {
 // resetStaleConns sends one reset for each stored connection that is not local and has attempts left.
 // It reports whether there was such a connection.
 func (s *encoderResetter) resetStaleConns(addr netip.Addr, stored, local []encoderConn) (sentReset bool) {
-	remaining := map[encoderConn]int{}
+	nextRemaining := map[encoderConn]int{}
 	for _, c := range local {
-		remaining[c] = 0 // this node's own encoders are never reset, even after they disconnect
+		nextRemaining[c] = 0 // this node's own encoders are never reset, even after they disconnect
 	}
 	for _, c := range stored {
-		resets, known := s.remaining[c]
+		resetsLeft, known := s.remaining[c]
 		if !known {
-			resets = resetAttempts
+			resetsLeft = resetAttempts
 		}
-		if resets > 0 && !slices.Contains(local, c) {
+		if resetsLeft > 0 && !slices.Contains(local, c) {
 			s.reset(addr, c)
 			sentReset = true
 		}
-		remaining[c] = max(resets-1, 0)
+		nextRemaining[c] = max(resetsLeft-1, 0)
 	}
-	s.remaining = remaining
+	s.remaining = nextRemaining
 	return sentReset
 }
 

@@ -59,26 +59,26 @@ type Keeper struct {
 	wakeup chan struct{}
 
 	mu          sync.Mutex
-	setting     Setting
-	received    map[string]message
-	lastReports reports // the result of the last step; immutable
+	setting     Setting            // the latest value from Set
+	received    map[string]message // the last message from each other node
+	lastReports reports            // the result of the last step; immutable
 
 	// Only the goroutine of Run uses these fields.
 	election
-	sent     report
+	sent     report // the last report that was sent to the other nodes
 	sentAt   time.Time
-	sequence uint64
+	sequence uint64 // numbers the sent reports
 }
 
 // election is the state of the election for one address.
 type election struct {
-	currentSetting Setting
+	currentSetting Setting // the copy of Keeper.setting that Run is working with
 	holding        bool
 	problem        Problem   // result of the last attempt or probe
 	attemptAfter   time.Time // earliest time of the next attempt to take the address
 	probeAfter     time.Time // earliest time of the next periodic conflict probe
 	announceUntil  time.Time // announcements are repeated until this time
-	peers          reports   // the reports that the previous step used
+	peers          reports   // the reports of the previous step, by node
 
 	responder      io.Closer // answers mDNS queries for the name; may be nil
 	responderIndex int       // the responder's interface index, or 0 if none was started
@@ -171,6 +171,7 @@ func (k *Keeper) step(ctx context.Context) {
 	if !k.holding {
 		local.Holder = all.holder()
 	}
+	// Report the problem of the last attempt or probe, unless localReport has found one already.
 	if local.Problem.Code == "" {
 		local.Problem = k.problem
 	}
@@ -234,8 +235,8 @@ func (k *Keeper) acquire() {
 // the transport has reconnected.
 func (k *Keeper) checkConflicts(all reports) {
 	now, contested := time.Now(), all.hasOtherHolder(k.opts.Self)
-	// Extend the announcements if a node has just appeared, or while another node holds the
-	// address.
+	// Extend the announcements if a node has appeared since the previous step, or while another node
+	// holds the address (contested).
 	for id := range all {
 		if _, known := k.peers[id]; !known || contested {
 			k.announceUntil = now.Add(announcePeriod)

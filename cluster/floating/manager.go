@@ -33,7 +33,8 @@ type storedSetting struct {
 	Node string `json:"node,omitempty" narrow:"none"`
 }
 
-// Declaration declares which values of the setting are narrower.
+// Declaration registers the setting with siteconfig, whose restore of an older backup keeps a
+// setting's newer value if that value publishes less (is "narrower").
 var Declaration = siteconfig.Declare[storedSetting](settingName)
 
 // Manager connects a node's Keeper to the cluster. The Keeper elects the node that holds the floating
@@ -139,8 +140,9 @@ func (m *Manager) Run(ctx context.Context, n Node) error {
 	return m.Keeper.Run(ctx)
 }
 
-// replicateConfig makes this node's cluster.virtual_ip apply to all nodes, and deletes the setting
-// once the key is removed. If several nodes set the key, the first node to store its value wins.
+// replicateConfig copies cluster.virtual_ip from this node's configuration file to the replicated
+// setting, so that it applies to all nodes. It deletes the setting once that key is removed from the
+// file. If several nodes set the key, the first node to store its value wins.
 func (m *Manager) replicateConfig(ctx context.Context) {
 	stored, err := m.loadStored(ctx)
 	if err != nil {

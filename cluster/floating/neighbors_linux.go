@@ -109,8 +109,9 @@ type arpConn struct {
 	addr netip.Addr
 }
 
-func (c arpConn) send(op arp.Operation, sender netip.Addr, target net.HardwareAddr) error {
-	p, err := arp.NewPacket(op, c.HardwareAddr(), sender, target, c.addr)
+// send broadcasts an ARP packet whose target IP is c.addr.
+func (c arpConn) send(op arp.Operation, senderIP netip.Addr, targetMAC net.HardwareAddr) error {
+	p, err := arp.NewPacket(op, c.HardwareAddr(), senderIP, targetMAC, c.addr)
 	if err != nil {
 		return err
 	}
