@@ -112,7 +112,7 @@ func (n *Node) submitAndWait(ctx context.Context, leader string, s stamp, entry 
 	}
 	// The outcome is unknown, so wait until it is certain. If the entry was applied, its result has
 	// been delivered by then. Otherwise the entry can never be applied, and is safe to resend.
-	if n.awaitLaterTerm(ctx, leader, s.term) {
+	if n.awaitCertainOutcome(ctx, leader, s.term) {
 		return unavailable(errNotAccepted)
 	}
 	return err
@@ -135,17 +135,16 @@ func (n *Node) announceCommit(ctx context.Context, leader string, term, index ui
 	}
 }
 
-// awaitLaterTerm waits until the outcome of a forwarded entry is certain, and reports whether that
-// point was reached. The entry was stamped with the given term and sent to the node sentTo. The
-// outcome is certain when the entry has been applied on this node or can never be applied. That is
-// true in two cases:
+// awaitCertainOutcome waits until a forwarded entry has been applied on this node or can never be
+// applied, and reports whether that point was reached. The entry was stamped with the given term and
+// sent to the node sentTo. The outcome is certain in two cases:
 //
 //   - A leader of a later term has committed an entry, and this node has applied all earlier
 //     entries. The new leader's log holds all surviving entries of earlier terms (Raft paper,
 //     section 5.4), and the forwarded entry is void in a later term.
 //   - A node other than sentTo is the leader of the stamped term. This can happen because Raft
 //     briefly reports the old leader with the new term while leadership moves.
-func (n *Node) awaitLaterTerm(ctx context.Context, sentTo string, term uint64) bool {
+func (n *Node) awaitCertainOutcome(ctx context.Context, sentTo string, term uint64) bool {
 	for ctx.Err() == nil && !n.closing() && n.Err() == nil {
 		if n.outcomeIsCertain(ctx, sentTo, term) {
 			return true
@@ -155,12 +154,14 @@ func (n *Node) awaitLaterTerm(ctx context.Context, sentTo string, term uint64) b
 	return false
 }
 
-// outcomeIsCertain checks the two cases of awaitLaterTerm once.
+// outcomeIsCertain checks the two cases of awaitCertainOutcome once.
 func (n *Node) outcomeIsCertain(ctx context.Context, sentTo string, term uint64) bool {
 	leader := n.Leader()
 	if leader == sentTo && n.raft.CurrentTerm() <= term {
 		return false // leadership has not changed
 	}
+	// The leader responds with its term and its last committed command, once a majority has
+	// confirmed that it still leads.
 	resp, err := n.requestReadIndex(ctx, leader)
 	if err != nil {
 		return false

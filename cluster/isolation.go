@@ -25,8 +25,8 @@ func (n *Node) updateIsolation() {
 	// No other node could replace the only voter, so it waits for its disk.
 	stalled := n.watchdog.stalled() && n.started.Load() && !n.isOnlyVoter()
 	failed := n.Err() != nil
-	if sever := stalled || failed; sever == n.severed.Load() {
-		return
+	if shouldSever := stalled || failed; shouldSever == n.severed.Load() {
+		return // nothing has changed
 	}
 	switch {
 	case failed:
@@ -75,6 +75,7 @@ func (n *Node) yieldLeadership(reason error) {
 // claimYieldAttempt reports whether yieldInterval has passed since the last attempt, and if so records
 // a new one. Of several concurrent callers, only one gets true.
 func (n *Node) claimYieldAttempt() bool {
+	// Both times are in nanoseconds since the node was opened.
 	lastAttempt, now := n.lastYieldNanos.Load(), int64(time.Since(n.openedAt))
 	triedRecently := lastAttempt != 0 && now-lastAttempt < int64(yieldInterval)
 	if triedRecently {

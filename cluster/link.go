@@ -196,6 +196,7 @@ type pipeline struct {
 }
 
 // idleRequest holds the meaningful fields of an AppendEntries request that has no entries.
+// lastIndex is the last entry that has been sent to the follower.
 type idleRequest struct{ term, lastIndex, commitIndex uint64 }
 
 // AppendEntries implements raft.AppendPipeline. It drops most repetitions of a request without
@@ -221,7 +222,9 @@ func (p *pipeline) awaitRepetition() bool {
 	if p.idle.commitIndex < p.idle.lastIndex {
 		return time.Since(p.idleAt) >= idleRepeatInterval
 	}
-	return p.pacer.wait(p.idleAt, idleRepeatInterval, p.idle.lastIndex) || time.Since(p.idleAt) >= idleRepeatInterval
+	// The pacer's wait ends at the last beat within the interval, or returns false if it is cut short.
+	reachedBeat := p.pacer.wait(p.idleAt, idleRepeatInterval, p.idle.lastIndex)
+	return reachedBeat || time.Since(p.idleAt) >= idleRepeatInterval
 }
 
 func newPipeline(inner raft.AppendPipeline, pacer *pacer) *pipeline {
@@ -244,7 +247,7 @@ func (p *pipeline) forward() {
 			}
 		case <-p.closed:
 		}
-		break
+		break // either select has found the pipeline closed
 	}
 	select {
 	case <-p.responses: // make room; the response is no longer needed

@@ -34,7 +34,7 @@ type Node struct {
 	catchUps catchUpGroup
 
 	dir      string
-	reserve  int64
+	reserve  int64 // free bytes below which only essential commands are accepted
 	reg      *state.Registry
 	log      *slog.Logger
 	metrics  metrics
@@ -43,8 +43,8 @@ type Node struct {
 	id            string
 	link          Link // nil for a standalone node
 	timing        Timing
-	joined        bool
-	promote       bool
+	joined        bool  // see Config.Joined
+	promote       bool  // see Config.Promote
 	copyRate      int64 // bytes per second
 	outgoingCache outgoingCache
 	openedAt      time.Time
@@ -60,9 +60,9 @@ type Node struct {
 	generation uint64
 	store      *logstore.Store
 	machine    *fsm.Machine
-	clock      stateClock
+	clock      stateClock       // corrects wallClock when it is behind the state's time; see Now
 	wallClock  func() time.Time // nil for time.Now
-	storedTime time.Time
+	storedTime time.Time        // the state's time when the node was opened
 	raft       *raft.Raft
 
 	started            atomic.Bool   // Raft's goroutines are running
@@ -86,7 +86,9 @@ type Node struct {
 	failOnce  sync.Once
 	err       error // the log's error; set before logFailed is closed
 
-	stop chan struct{} // closed during Close
+	// Close has two phases. It first sets stopping, which rejects new proposals. After it has waited
+	// for the pending ones, it closes stop, and from then on the method closing returns true.
+	stop chan struct{}
 
 	mu        sync.Mutex
 	stopping  bool

@@ -79,8 +79,8 @@ func (n *Node) propose(ctx context.Context, c state.Command) (any, error) {
 	// nodes support it. Reject a command whose set is not active yet. The active number only
 	// increases, so a lagging node may reject a command for slightly too long, but never accepts it
 	// too early. If c wraps another command to add a precondition, both commands must be active.
-	since := max(n.reg.Since(c.Kind()), n.reg.Since(precondition.Unwrap(c).Kind()))
-	if since > n.machine.Versions().Commands {
+	commandSet := max(n.reg.Since(c.Kind()), n.reg.Since(precondition.Unwrap(c).Kind()))
+	if commandSet > n.machine.Versions().Commands {
 		return nil, state.ErrNotYet
 	}
 	data, err := n.reg.Encode(c, n.Now())

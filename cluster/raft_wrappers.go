@@ -100,6 +100,7 @@ func (g *guardedLog) StoreLogs(logs []*raft.Log) error {
 	const raftWouldPanic = false
 	err = g.recordFailure(err, raftWouldPanic)
 	if err == nil && len(logs) > 0 {
+		// The pacer holds back idle messages to followers. Tell it that there are entries to send.
 		g.n.pacer.stored(logs[len(logs)-1].Index)
 	}
 	return err

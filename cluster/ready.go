@@ -107,8 +107,8 @@ func (n *Node) awaitLogApplied(ctx context.Context) error {
 
 // Migrate migrates the state to the highest versions that this node and all other nodes support.
 // The arguments are the versions that the other nodes support. It must be called on the leader, and
-// does nothing if the state already has those versions. It returns a *state.Refusal if a guard
-// rejects the migration.
+// does nothing if the state already has those versions. It returns a *state.Refusal if one of the
+// checks that run before a migration (see state.Registry.AddGuard) rejects it.
 func (n *Node) Migrate(ctx context.Context, others ...state.Versions) error {
 	supported := n.SupportedVersions()
 	for _, o := range others {
@@ -170,6 +170,7 @@ func (n *Node) awaitLeader(ctx context.Context) error {
 		}
 		t.Stop()
 	}
+	// The node is standalone or the only member, so no other node can become the leader.
 	return n.awaitLeadership(ctx)
 }
 

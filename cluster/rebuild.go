@@ -68,6 +68,7 @@ func (r *repairer) databaseMayLag() bool { return r.db.HasWAL || r.db.Applied ==
 
 // lastSalvaged returns the highest index that the damaged log is known to have reached.
 func (r *repairer) lastSalvaged() uint64 {
+	// r.members.Index is the log index of the latest known list of members.
 	last := max(r.salvaged.LastCommand, r.members.Index)
 	if all := r.salvaged.Entries; len(all) > 0 {
 		last = max(last, all[len(all)-1].Index)
@@ -122,18 +123,18 @@ func (r *repairer) rebuildLog() error {
 // checkLogRebuildable returns errUnrepairable if rebuildLog could lose commands. Together, the database
 // and the salvaged entries have everything up to the index reached.
 func (r *repairer) checkLogRebuildable(reached uint64) error {
-	switch last := r.salvaged.LastCommand; {
+	switch lastCommand := r.salvaged.LastCommand; {
 	// There is nothing to rebuild from if no command has survived in either file, or if the database
 	// still lacks changes that it lost to earlier damage (stale).
-	case r.db.Applied == 0 && last == 0, r.isStale():
+	case r.db.Applied == 0 && lastCommand == 0, r.isStale():
 		return fmt.Errorf("%w: the database is incomplete too", errUnrepairable)
 	case r.promote && r.db.Applied > 0:
-		return nil // the operator has accepted the loss of the latest changes
-	case reached < last:
+		return nil // by forcing a promotion, the operator has accepted the loss of the latest changes
+	case reached < lastCommand:
 		return fmt.Errorf("%w: entry %d is in neither the log nor the database", errUnrepairable, reached+1)
 	// The database may lack the latest commands, and the log cannot rule that out: either its end is
 	// unreadable, or its last known command is even older than the database.
-	case r.databaseMayLag() && (!r.salvaged.TailKnown || last < r.db.Applied):
+	case r.databaseMayLag() && (!r.salvaged.TailKnown || lastCommand < r.db.Applied):
 		return fmt.Errorf("%w: the node did not stop cleanly, and the end of the log is lost", errUnrepairable)
 	}
 	return nil

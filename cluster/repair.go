@@ -65,7 +65,9 @@ func (n *Node) repair(d diagnosis) error {
 	return nil
 }
 
-// explain converts the error of a repair to a *damage.Error if a restart alone would not help.
+// explain converts err, the failure of a repair, to a *damage.Error if a restart alone would not
+// help. cause is the damage that was to be repaired.
+//
 // SQLite's errors do not always reveal a full disk, so explain also checks the free space. It must
 // therefore be called before the scratch file is deleted, which would free space.
 func (r *repairer) explain(cause, err error) error {
@@ -75,13 +77,14 @@ func (r *repairer) explain(cause, err error) error {
 	e := &damage.Error{Part: r.report.Part, File: filepath.Join(r.dataDir(), r.report.File), Member: r.hasPeers()}
 	isPermanent := errors.Is(err, errUnrepairable) || isFileDamage(err)
 	advice := "Restore a backup; if the disk is failing, replace it first"
+	const minFreeBytes, noExtraSpace = 1 << 20, 0
 	switch {
-	// An unexplained error is attributed to a full disk if less than 1 MiB is free.
-	case logstore.IsFull(err), !isPermanent && errors.Is(r.requireSpace(1<<20, 0), ErrDiskFull):
+	// An unexplained error is attributed to a full disk if less than minFreeBytes is free.
+	case logstore.IsFull(err), !isPermanent && errors.Is(r.requireSpace(minFreeBytes, noExtraSpace), ErrDiskFull):
 		e.DiskFull, advice = true, "The repair needs more disk space. Free up space in "+r.dataDir()+" and restart the node"
 	case !isPermanent:
 		return fmt.Errorf("repair %s: %w", r.report.File, err)
-	case e.Member:
+	case e.Member: // the cluster has other nodes
 		advice = "Other nodes have the data, so do not restore a backup. "
 		if isOnlyVoter(r.members.Servers, r.id) {
 			advice += `This node was the only voter, so first run "shoal cluster promote --force" on a standby. `
@@ -205,6 +208,8 @@ func (r *repairer) begin(source damage.Source, names ...string) error {
 	if r.decidesAlone() || !r.hasPeers() {
 		return nil
 	}
+	// The database is stale if an earlier repair left it so, or if it is empty, has lost commits from
+	// its WAL, or is damaged.
 	stale := r.isStale() || r.db.Applied == 0 || r.db.WALDamaged
 	if r.dbErr != nil {
 		stale = true

@@ -81,11 +81,12 @@ func receive(c io.Reader, limit int) ([]byte, error) {
 func (n *Node) request(ctx context.Context, node string, parts ...[]byte) (response, error) {
 	ctx, cancel := context.WithTimeout(ctx, responseTimeout)
 	defer cancel()
-	// Cancel a proposal or a read index request as soon as the receiver is no longer the leader. There
-	// is one exception. A node that abstains from voting, because its log was damaged, sends a read
-	// index request to confirm a leader that its own Raft instance does not know yet. That request
-	// would be canceled at once.
-	if kind := parts[0][0]; kind == requestPropose || kind == requestIndex && !n.abstains() {
+	kind := parts[0][0]
+	// A node that abstains from voting, because its log was damaged, sends requestIndex to confirm a
+	// leader that its own Raft instance does not know yet. That request must not be canceled below.
+	isOrdinaryRead := kind == requestIndex && !n.abstains()
+	if kind == requestPropose || isOrdinaryRead {
+		// Cancel the request as soon as the receiver is no longer the leader.
 		watchDone := make(chan struct{})
 		defer func() { cancel(); <-watchDone }()
 		go func() {

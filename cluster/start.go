@@ -9,9 +9,10 @@ import (
 	"github.com/hashicorp/raft"
 )
 
-// start starts Raft on the open stores.
+// start starts Raft on the open stores. The configure function lets tests change Raft's settings.
 func (n *Node) start(configure func(*raft.Config)) (err error) {
 	snapshots := snapshotStore{n}
+	// Finish installing a snapshot from another node, if a crash interrupted that.
 	if err := snapshots.resumeInstall(); err != nil {
 		return err
 	}
@@ -19,6 +20,8 @@ func (n *Node) start(configure func(*raft.Config)) (err error) {
 	n.pending.deliver(n.machine.Applied(), nil, nil)
 	// A running single node may postpone writing its term and vote until its next log entry.
 	log := &guardedLog{Store: n.store, n: n, canDefer: func() bool { return n.started.Load() && n.isOnlyMember() }}
+	// A node that has lost its log "abstains": it takes no part in elections until the leader has
+	// refilled the log, which is called a resync. The filter rejects requests for its vote.
 	n.filter.active.Store(n.abstains())
 	var transport raft.Transport
 	if n.link == nil {
@@ -39,8 +42,8 @@ func (n *Node) start(configure func(*raft.Config)) (err error) {
 	}
 	c := n.raftConfig()
 	configure(c)
-	// A node that abstains after losing its log must not start elections, so it gets endless
-	// timeouts. startResync restores the normal settings once the leader has refilled the log.
+	// An abstaining node must not start elections either, so it gets endless timeouts. startResync
+	// restores the normal settings once the leader has refilled the log.
 	normal := raft.ReloadableConfig{
 		TrailingLogs: c.TrailingLogs, SnapshotInterval: c.SnapshotInterval, SnapshotThreshold: c.SnapshotThreshold,
 		HeartbeatTimeout: c.HeartbeatTimeout, ElectionTimeout: c.ElectionTimeout,

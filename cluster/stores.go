@@ -171,26 +171,26 @@ func (n *Node) closeLog() error {
 // logSpan holds the indexes that a log and its snapshot cover.
 type logSpan struct {
 	first, last uint64 // an empty log has first = snapshot+1 and last = snapshot
-	snapshot    uint64
+	snapshot    uint64 // the last log index that the snapshot covers
 	durable     uint64 // the database's index when the snapshot was taken
-	through     uint64 // see storedSnapshot.Through
+	through     uint64 // up to this index, the database may be ahead of the log; see check
 	installing  bool   // a received snapshot is being installed; see resumeInstall
 }
 
 func readSpan(s *logstore.Store) (span logSpan, err error) {
-	snap, err1 := readSnapshot(s, snapshotKey)
-	incoming, err2 := readSnapshot(s, incomingKey)
-	first, err3 := s.FirstIndex()
-	last, err4 := s.LastIndex()
+	snap, snapErr := readSnapshot(s, snapshotKey)
+	incoming, incomingErr := readSnapshot(s, incomingKey) // a snapshot from another node
+	first, firstErr := s.FirstIndex()
+	last, lastErr := s.LastIndex()
 	if snap != nil {
 		span.snapshot, span.through = snap.Meta.Index, snap.Through
 		span.durable, err = fsm.ReferenceIndex(snap.Reference)
 	}
-	if last == 0 {
+	if last == 0 { // the log is empty
 		first, last = span.snapshot+1, span.snapshot
 	}
 	span.first, span.last, span.installing = first, last, incoming != nil
-	return span, errors.Join(err, err1, err2, err3, err4)
+	return span, errors.Join(err, snapErr, incomingErr, firstErr, lastErr)
 }
 
 // check returns an error if the log lacks entries at its end or its start. It must reach both the

@@ -57,6 +57,7 @@ func (n *Node) withStallTimeout(ctx context.Context, request func(context.Contex
 	watchTimer := time.AfterFunc(quorumGrace, func() { cancel(n.awaitAbortReason(requestCtx)) })
 	defer watchTimer.Stop()
 	err := request(requestCtx)
+	// cause is the reason why the request was canceled, or nil if it was not.
 	cause := context.Cause(requestCtx)
 	if ctx.Err() != nil && n.Isolated() { // the caller's own deadline came first
 		cause = fmt.Errorf("%w: %w", state.ErrNoQuorum, ctx.Err())
@@ -66,10 +67,12 @@ func (n *Node) withStallTimeout(ctx context.Context, request func(context.Contex
 		err = fmt.Errorf("%w: %w", err, errDiskStalled)
 	}
 	abortedByTimer := cause != nil && ctx.Err() == nil && errors.Is(err, context.Canceled)
-	if !abortedByTimer && !errors.Is(cause, state.ErrNoQuorum) {
+	lacksQuorum := errors.Is(cause, state.ErrNoQuorum)
+	if !abortedByTimer && !lacksQuorum {
 		return err
 	}
-	// Report the cause instead of a bare cancellation, and keep the kind of error.
+	// Report the cause instead of a bare cancellation. Keep what err says about the request: that it
+	// was definitely not carried out, or that its outcome is unknown.
 	switch {
 	case errors.Is(err, state.ErrUnavailable):
 		return unavailable(cause)
