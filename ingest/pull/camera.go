@@ -56,9 +56,9 @@ type camera struct {
 	abort        context.CancelFunc // closes conn
 
 	// Set by the client's goroutine during a request.
-	scheme        string
+	scheme        string           // the URL's real scheme; the library's Scheme starts as "rtsp"
 	request       *base.Request    // the last one sent
-	cseq          base.HeaderValue // the library's CSeq for that request
+	cseq          base.HeaderValue // the sequence number (CSeq) that the library gave that request
 	requestCount  int              // number of requests, including repeats; the CSeq on the wire
 	redirect      string           // Location of a redirect response
 	sdpError      error
@@ -196,19 +196,19 @@ func (c *camera) resend() {
 // because resend adds requests that the library does not know about. onResponse restores the number
 // that the library expects.
 func (c *camera) onResponse(r *base.Response) {
-	_ = c.conn.SetReadDeadline(time.Time{}) // the handshake is over
+	_ = c.conn.SetReadDeadline(time.Time{}) // ends the deadline that describe set for the TLS handshake
 	if c.request == nil {
 		return
 	}
 	cseq := r.Header["CSeq"]
 	isCurrent := len(cseq) != 1 || strings.TrimSpace(cseq[0]) == strconv.Itoa(c.requestCount)
-	// Hide responses to earlier requests and responses that report an expired nonce. The library
-	// ignores a response with the wrong CSeq.
-	expired := c.authenticator.observe(r)
-	if expired {
+	nonceExpired := c.authenticator.observe(r)
+	if nonceExpired {
 		c.resend()
 	}
-	if expired || !isCurrent {
+	// Hide responses to earlier requests and responses that report an expired nonce. The library
+	// ignores a response with the wrong CSeq.
+	if nonceExpired || !isCurrent {
 		r.Header["CSeq"] = base.HeaderValue{"0"} // the library keeps waiting
 		return
 	}

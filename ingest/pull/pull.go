@@ -76,7 +76,9 @@ func (p *Puller) run(ctx context.Context, dialer dialer, job *jobs.Job, s Settin
 	return err
 }
 
-// open opens a job's ingest session. The caller must close the session and release the peer.
+// open opens a job's ingest session. The caller must close the session and release the peer, which
+// is the connection's entry in the Limiter. The Limiter calls onIdle to end the connection, as when
+// its media stops.
 func (p *Puller) open(
 	ctx context.Context,
 	job *jobs.Job,
@@ -116,8 +118,8 @@ type attempt struct {
 	peer     *limit.Peer
 	feed     *rtsp.Feed
 
-	dubber    *dubber // set with feed, if a sound card provides the audio
-	listening sync.WaitGroup
+	dubber    *dubber        // set with feed, if a sound card provides the audio
+	listening sync.WaitGroup // the goroutine that reads the sound card
 }
 
 // run plays the camera's stream until the camera, the session or the context ends.
@@ -160,10 +162,11 @@ func (a *attempt) play() error {
 	cam := a.camera
 	offered := a.tracks
 	reports := make([]rtcp.Packet, len(offered)) // sender reports that arrive before any media
-	a.tracks = nil
+	a.tracks = nil                               // refilled with the tracks whose SETUP succeeds
 	for _, t := range offered {
-		// A track that is marked as a back channel may be mislabeled, so SETUP is tried anyway. The
-		// camera refuses it if the track really is a back channel.
+		// A back channel carries audio to the camera's speaker. A track that is marked as one may be
+		// mislabeled, so SETUP is tried anyway. The camera's refusal is no error if another track
+		// has been set up.
 		optional := t.Media.IsBackChannel && len(a.tracks) > 0
 		t.Media.IsBackChannel = false
 		response, err := cam.Setup(cam.description.BaseURL, t.Media, 0, 0) // TCP needs no UDP ports

@@ -21,7 +21,7 @@ const maxPollInterval = 5 * time.Second
 // relay is the state of a job that pulls another server's stream. It outlasts the job's attempts.
 type relay struct {
 	source    *remote.Source
-	broadcast string // the last broadcast that the job fed
+	broadcast string // the ID (Status.Session) of the last broadcast that the job fed
 }
 
 // relayOf returns a job's state, which is kept until ctx ends.
@@ -91,6 +91,7 @@ type publisher struct {
 // Otherwise the source counts as lost, and the broadcast waits for it to return.
 func (p *publisher) run(ctx context.Context) error {
 	p.ctx, p.stop = context.WithCancelCause(ctx)
+	// If something has stopped the source, that first cause is kept instead of Run's error.
 	p.stop(p.source.Run(p.ctx, p))
 	err := context.Cause(p.ctx)
 	if p.session == nil {
@@ -146,6 +147,7 @@ func (p *publisher) Packet(packet ingest.Packet) error {
 	return nil
 }
 
+// start opens the session, and passes it the announcement and the title that have arrived so far.
 func (p *publisher) start() (err error) {
 	p.peer, p.session, err = p.open(p.ctx, p.job, p.source.Addr(), "Stream URL", func() { p.stop(remote.ErrOffline) })
 	if err != nil {

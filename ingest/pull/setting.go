@@ -183,7 +183,8 @@ func parseFingerprint(text string) (string, error) {
 func (r Request) KeepsCamera(old Setting) bool {
 	s, err := r.Apply(&old)
 	// Without TLS, the fingerprint has no effect and the studio sends none.
-	sameTrust := s.Fingerprint == old.Fingerprint || !strings.HasSuffix(old.url().Scheme, "s")
+	usesTLS := strings.HasSuffix(old.url().Scheme, "s") // rtsps or https
+	sameTrust := s.Fingerprint == old.Fingerprint || !usesTLS
 	return err == nil && sameTrust && r.URL == "" && r.Username == "" && r.Password == ""
 }
 
@@ -201,7 +202,7 @@ func parseURL(text string) (s Setting, err error) {
 		return s, errURL
 	}
 	// Look for credentials unless the text starts with a full host: a name with a dot, or an IP
-	// address. An @ after such a host belongs to the path or query.
+	// address, which has a dot or a bracket. An @ after such a host belongs to the path or query.
 	host, port, _ := leadingHost(rest)
 	startsWithFullHost := strings.ContainsAny(host, ".[")
 	at := userInfoEnd(rest)
@@ -254,8 +255,8 @@ func isValidPort(scheme, port string) bool {
 	return err == nil && n != 0
 }
 
-// escapePasted escapes spaces, each #, and each % that does not start a valid escape, which
-// url.Parse would reject.
+// escapePasted escapes what url.Parse would reject or cut off: spaces, each #, and each % that does
+// not start a valid escape.
 func escapePasted(text string) string {
 	text = percentEscape.ReplaceAllStringFunc(text, func(escape string) string {
 		if escape == "%" {

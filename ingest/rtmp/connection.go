@@ -26,6 +26,9 @@ const maxMalformedTags = 100
 
 // connection is one encoder's connection. It implements handler and guard.Watcher. Its state is
 // owned by the reading goroutine.
+//
+// The RTMP library reads the socket through the guard, which enforces the timeouts and hands media
+// messages to Media. The peer is the connection's entry in the limiter.
 type connection struct {
 	server           *Server
 	guard            *guard.Conn
@@ -37,9 +40,9 @@ type connection struct {
 	parser         flv.Parser
 	packets        []ingest.Packet // reused for each message
 	g711           g711Conversion
-	meter          *rate.Limiter
-	malformedCount int   // consecutive malformed tags
-	refusalErr     error // the rejection that was sent to the encoder, if any
+	meter          *rate.Limiter // enforces the bit rate limit
+	malformedCount int           // consecutive malformed tags
+	refusalErr     error         // the rejection that was sent to the encoder, if any
 
 	session       Session       // nil until publishing starts
 	sessionClosed chan struct{} // closed when the session ends; nil while none is open
@@ -106,7 +109,7 @@ func (c *connection) watchSession() {
 		defer close(c.watchDone)
 		select {
 		case <-c.session.Done():
-			r := &refusal{"superseded", codeFailed, errSuperseded}
+			r := &refusal{reason: "superseded", code: codeFailed, err: errSuperseded}
 			c.guard.Expel(r, r.code, r.description())
 		case <-c.sessionClosed:
 		}
@@ -221,6 +224,7 @@ func (c *connection) Media(m guard.Message) (err error) {
 		c.announce(m.Payload)
 		return nil
 	}
+	// G.711 audio takes a separate path, because it must be converted.
 	if converted, err := c.convertG711(m); converted {
 		return err
 	}

@@ -54,7 +54,7 @@ var (
 // error. Its log has the details.
 var errProtocol = errors.New("RTMP protocol error")
 
-// keyRefusal returns the refusal for an error from Open.
+// keyRefusal returns the refusal for an error from limit.Peer.Authorize, which checks the key.
 func keyRefusal(err error) *refusal {
 	reason, text := limit.Reason(err)
 	code := codeDenied

@@ -40,7 +40,8 @@ type audioDepacketizer struct {
 func (a *audioDepacketizer) write(p *rtp.Packet, pts int64, lost bool, at time.Time) error {
 	// A new timestamp shows that the held packet ended its frame, unless a packet between them was
 	// lost.
-	if err := a.flush(pts != a.unmarkedPTS && !lost); err != nil {
+	heldEndsFrame := pts != a.unmarkedPTS && !lost
+	if err := a.flush(heldEndsFrame); err != nil {
 		return err
 	}
 	if a.mayFragment && !p.Marker {
@@ -50,15 +51,15 @@ func (a *audioDepacketizer) write(p *rtp.Packet, pts int64, lost bool, at time.T
 	return a.writeFrames(p, pts, at)
 }
 
-// flush depacketizes the held packet without a marker bit, if there is one. The argument is true if
-// that packet ends a frame.
-func (a *audioDepacketizer) flush(complete bool) error {
+// flush depacketizes the held packet without a marker bit, if there is one. It sets the bit if that
+// packet ends a frame.
+func (a *audioDepacketizer) flush(endsFrame bool) error {
 	held := a.unmarked
 	a.unmarked.packet = nil
 	if held.packet == nil {
 		return nil
 	}
-	held.packet.Marker = complete
+	held.packet.Marker = endsFrame
 	return a.writeFrames(held.packet, a.unmarkedPTS, held.at)
 }
 
@@ -122,7 +123,7 @@ func newAAC(f *format.MPEG4Audio) (audioSyntax, error) {
 // in the stream.
 func newLATM(f *format.MPEG4AudioLATM) (audioSyntax, error) {
 	var c media.Codec
-	var current *mpeg4audio.StreamMuxConfig
+	var current *mpeg4audio.StreamMuxConfig // the configuration from which c was parsed
 	d, err := f.CreateDecoder()
 	return func(p *rtp.Packet) (frames [][]byte, _ media.Codec, _ error) {
 		data, err := d.Decode(p)
@@ -130,13 +131,13 @@ func newLATM(f *format.MPEG4AudioLATM) (audioSyntax, error) {
 			return nil, nil, err
 		}
 		config := f.StreamMuxConfig
-		if f.CPresent {
+		if f.CPresent { // the configuration is in the stream
 			e := mpeg4audio.AudioMuxElement{MuxConfigPresent: true, StreamMuxConfig: current}
 			if err := e.Unmarshal(data); err != nil {
 				return nil, nil, err
 			}
 			for _, programs := range e.Payloads {
-				frames = append(frames, programs[0][0])
+				frames = append(frames, programs[0][0]) // the first program's first layer
 			}
 			config = e.StreamMuxConfig
 		} else if frames, err = splitLATM(data); err != nil {
@@ -161,8 +162,9 @@ func splitLATM(data []byte) (frames [][]byte, err error) {
 			return nil, ErrMalformed
 		}
 		rest := data[n:]
-		end := 1 + 255*n + int(rest[0])
-		if end == 1 || end > len(rest) {
+		frameSize := 255*n + int(rest[0])
+		end := 1 + frameSize
+		if frameSize == 0 || end > len(rest) {
 			return nil, ErrMalformed
 		}
 		frames, data = append(frames, rest[1:end]), rest[end:]

@@ -73,8 +73,9 @@ func newClock(rate int) clock {
 func (c *clock) mediaTime() time.Duration { return media.TicksToDuration(c.ticks, c.rate) }
 
 // unwrap returns the media time of a packet in ticks. After a timestamp jump, it advances the media
-// time by the time between arrivals instead. The origin argument is the start of the session.
-func (c *clock) unwrap(stamp uint32, at, origin time.Time, reordered bool) int64 {
+// time by the last regular step instead, or by the time between arrivals if that is much longer.
+// reordered means that the track has B-frames, so that small steps back are normal.
+func (c *clock) unwrap(stamp uint32, at, sessionStart time.Time, reordered bool) int64 {
 	if !c.started {
 		c.started, c.firstStamp, c.stamp, c.lastArrival = true, stamp, stamp, at
 		if c.earlyReport != nil {
@@ -85,16 +86,13 @@ func (c *clock) unwrap(stamp uint32, at, origin time.Time, reordered bool) int64
 	stepDuration, jumpThreshold := media.TicksToDuration(step, c.rate), min(minJump+2*c.longestStep, maxJump)
 	// A sender that skips media to clear a backlog also makes the timestamp step forward. Unlike
 	// after a clock jump, its packets do not arrive earlier than their timestamps predict.
-	arrivedEarly := c.arrivalZero() != unknownTime && at.Sub(origin)-c.mediaTime()-stepDuration < c.arrivalZero()-minJump
+	transit, lowestTransit := at.Sub(sessionStart)-c.mediaTime()-stepDuration, c.arrivalZero()
+	arrivedEarly := lowestTransit != unknownTime && transit < lowestTransit-minJump
+	jumpedBack := stepDuration < -jumpThreshold || stepDuration < -minJump && !reordered
+	jumpedForward := stepDuration > elapsed+maxJump || stepDuration > elapsed+jumpThreshold && arrivedEarly
 	switch {
-	// The sender's clock has jumped, so its earlier reports no longer apply. The four conditions
-	// are: a large step back; a smaller step back on a track without B-frames (reordered is false);
-	// a step forward that far exceeds the time that has passed; and a smaller step forward whose
-	// packet arrived too early to be skipped media.
-	case stepDuration < -jumpThreshold,
-		stepDuration < -minJump && !reordered,
-		stepDuration > elapsed+maxJump,
-		stepDuration > elapsed+jumpThreshold && arrivedEarly:
+	case jumpedBack, jumpedForward:
+		// The sender's earlier reports and start timestamp no longer apply.
 		c.hasReport, c.startStamp = false, nil
 		step = max(c.step, 1)
 		if elapsed > media.TicksToDuration(step, c.rate)+jumpJitter {
@@ -131,7 +129,8 @@ func (c *clock) forgetArrivals() { c.transit = [2]time.Duration{unknownTime, unk
 func (c *clock) nextWindow() { c.transit = [2]time.Duration{unknownTime, c.transit[0]} }
 
 // arrivalZero estimates from arrival times when media time 0 occurred, relative to the start of the
-// session. It returns unknownTime if no frame has arrived recently.
+// session. The estimate is the lowest transit time, because that frame was delayed least. It returns
+// unknownTime if no frame has arrived recently.
 func (c *clock) arrivalZero() time.Duration { return min(c.transit[0], c.transit[1]) }
 
 // startZero returns the time from the tracks' common start (see Track.SetStart) to this track's

@@ -68,8 +68,9 @@ type speedAverage struct {
 	accurate bool
 }
 
-// confirms reports whether the clock's mean speed matches the speed measured in the latest window.
-// Speed is media time divided by real time. The method is called after each window.
+// confirms reports whether the clock has been off from the start, with a mean speed that matches the
+// latest window's speed. Speed is media time divided by real time. The method is called after each
+// window.
 func (a *speedAverage) confirms(c *clock, at time.Time, speed float64) bool {
 	switch {
 	case a.rate != c.rate:
@@ -185,7 +186,7 @@ func (t *Track) countIgnored(payloadType uint8, at time.Time) error {
 	// The count stops just above the limit, so that the problem is reported only once.
 	d.ignoredPackets = min(d.ignoredPackets, maxIgnoredPackets) + 1
 	switch {
-	case d.ignoredPackets != maxIgnoredPackets:
+	case d.ignoredPackets != maxIgnoredPackets: // too early to report, or already reported
 	case t.kind == media.Audio && r.sync.video != nil:
 		r.announce(vitals.Mismatch{Format: nameOf(d.declared), PayloadType: int(payloadType)})
 	case d.lastMatchAt.IsZero(): // the track has never had a usable packet
@@ -264,7 +265,8 @@ func (t *Track) measureRate(at time.Time) error {
 	}
 	previousSuspectedRate := d.suspectedRate
 	d.windowStart, d.audioAtStart, d.suspectedRate = at, t.clock.mediaTime(), 0
-	if !steady || max(speed, 1/speed) < minRateError {
+	rateError := max(speed, 1/speed) // the factor by which the clock is too fast or too slow
+	if !steady || rateError < minRateError {
 		return nil
 	}
 	// Switch to the measured rate if the previous window found the same.

@@ -62,7 +62,8 @@ type Receiver struct {
 	sync synchronizer
 }
 
-// Track is one RTP stream.
+// Track is one RTP stream. Its "media time" is its own timeline, which starts at 0 with its first
+// packet.
 type Track struct {
 	receiver     *Receiver
 	kind         media.Kind
@@ -80,7 +81,7 @@ type Track struct {
 	// Owned by the synchronizer.
 	hasOffset bool
 	offset    time.Duration // offset from media time to the session's clock
-	lastDTS   time.Duration
+	lastDTS   time.Duration // decode time of the last frame, in media time
 }
 
 // depacketizer turns one track's packets, in order, into calls of Track.observe and Track.send.

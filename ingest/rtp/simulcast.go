@@ -21,16 +21,18 @@ const (
 	// largest layer.
 	layerResumeDelay = 10 * time.Second
 
+	// undeclared is the declaredTrack of a layer whose codec must be sent before its next frame.
 	undeclared = -1
 )
 
 // layer is one of several encodings of the same video (RFC 8853). The best active layer is the main
-// layer, which is the synchronizer's video track. The other layers are sent as additional tracks.
+// layer, which is the synchronizer's video track. The session receives the main layer as output
+// track 0 (ingest.Packet.Track), and each other layer as an additional output track.
 type layer struct {
-	track         *Track
+	track         *Track // the incoming RTP stream
 	video         *videoDepacketizer
-	number        int // its ingest.Packet.Track while it is not the main layer
-	declaredTrack int // the ingest.Packet.Track on which its codec was declared, or undeclared
+	number        int // its output track while it is not the main layer
+	declaredTrack int // the output track on which its codec was declared, or undeclared
 
 	firstFrameBytes int           // size in bytes of its first usable frame, or 0
 	absentFor       time.Duration // how long the others have continued since its last frame
@@ -117,18 +119,18 @@ func (s *synchronizer) selectLayer(l *layer, p ingest.Packet) error {
 	switch best := s.bestLayer(p.Arrival); {
 	case !s.released: // nothing has been sent yet, so a switch interrupts nobody
 		s.video = best.track
-	// Keep the current main layer.
-	case l != best || l.track == s.video:
+	case l != best || l.track == s.video: // keep the current main layer
 	case l.video.isKeyframe:
 		// A new layer continues the old layer's timeline.
 		s.updateOffset(l.track, media.TicksToDuration(p.DTS, p.Timescale))
 		s.video.layer.declaredTrack, s.video = undeclared, l.track
-	default:
+	default: // the switch must wait for a keyframe
 		l.track.requestKeyframe(p.Arrival)
 	}
 	// End the additional track of each layer that has paused or has become the main layer.
 	for _, l := range s.layers {
-		if l.declaredTrack == l.number && (l.isPaused() || l.track == s.video) {
+		hasAdditionalTrack := l.declaredTrack == l.number
+		if hasAdditionalTrack && (l.isPaused() || l.track == s.video) {
 			l.declaredTrack = undeclared
 			if err := s.sink.Packet(ingest.Packet{Kind: media.Video, Track: l.number, End: true, Arrival: p.Arrival}); err != nil {
 				return err
@@ -138,8 +140,8 @@ func (s *synchronizer) selectLayer(l *layer, p ingest.Packet) error {
 	return nil
 }
 
-// emitLayer sends a frame on the layer's current track. It first sends the codec parameters if they
-// have not been declared on that track.
+// emitLayer sends a frame on the layer's current output track. It first sends the codec parameters
+// if they have not been declared on that track.
 func (s *synchronizer) emitLayer(l *layer, p ingest.Packet) error {
 	if l.track == s.video {
 		p.Track = 0
@@ -155,9 +157,9 @@ func (s *synchronizer) emitLayer(l *layer, p ingest.Packet) error {
 	return s.sink.Packet(p)
 }
 
-// layerSkew is like skew, for two simulcast layers. Browsers start each layer's timestamps at
-// random. OBS gives all layers the same timestamps. In that case, comparing the timestamps is more
-// exact than using sender reports.
+// layerSkew estimates how much later media time 0 occurred on layer a than on layer b. Browsers
+// start each layer's timestamps at random, so skew's estimate applies. OBS gives all layers the same
+// timestamps, and comparing those is exact. That result is used if it roughly agrees with skew's.
 func layerSkew(a, b *clock) (d, precision time.Duration, ok bool) {
 	d, precision, ok = skew(a, b)
 	// Assuming that the layers share their RTP timestamps, convert a's last timestamp to b's media

@@ -38,7 +38,8 @@ type synchronizer struct {
 	layers      []*layer  // empty without simulcast; video is one of them
 	lastFrameAt time.Time // the latest arrival on any layer
 
-	start, windowStart time.Time // the first frame's arrival; the start of the transitWindow
+	start       time.Time // the first frame's arrival
+	windowStart time.Time // when the tracks' clocks began their current transitWindow
 
 	released  bool // the wait at the start is over, and nothing is held
 	held      []ingest.Packet
@@ -47,7 +48,8 @@ type synchronizer struct {
 	hasAudio  bool // the held audio is within maxConversionLag of the latest RTP packet
 }
 
-// observe records a frame's arrival time, from which the skew between the tracks is estimated.
+// observe records a frame's arrival time, from which the skew is estimated: how much later one
+// track's clock started than another's.
 func (s *synchronizer) observe(t *Track, dts int64, at time.Time) {
 	if s.start.IsZero() {
 		s.start, s.windowStart = at, at
@@ -134,6 +136,7 @@ func (s *synchronizer) release() error {
 		switch {
 		case p.Kind == media.Video && s.trackOf(p) != s.video:
 			layers = append(layers, p)
+		// Only a track's first parameters move to the front. Later ones keep their place.
 		case p.Codec != nil && !slices.ContainsFunc(parameters, func(q ingest.Packet) bool { return q.Kind == p.Kind }):
 			parameters = append(parameters, p)
 		case p.Kind == media.Video && keyframe == nil:
@@ -156,7 +159,7 @@ func (s *synchronizer) release() error {
 // trackOf returns the track of a held packet.
 func (s *synchronizer) trackOf(p ingest.Packet) *Track {
 	switch {
-	case p.Track > 0:
+	case p.Track > 0: // send has set it to the number of a simulcast layer, which counts from 1
 		return s.layers[p.Track-1].track
 	case p.Kind == media.Video:
 		return s.video
@@ -185,6 +188,7 @@ func (s *synchronizer) interleave(packets []ingest.Packet) []ingest.Packet {
 	return append(merged, video...)
 }
 
+// emit moves a packet from its track's clock to the session's, and passes it to the sink.
 func (s *synchronizer) emit(t *Track, p ingest.Packet) error {
 	if isFrame := p.Codec == nil; isFrame {
 		s.updateOffset(t, media.TicksToDuration(p.DTS, p.Timescale))
@@ -218,7 +222,8 @@ func (s *synchronizer) updateOffset(t *Track, dts time.Duration) {
 		return
 	}
 	measuredSkew, precision, ok := measure(&t.clock, &reference.clock)
-	deviation := reference.offset + measuredSkew - t.offset
+	alignedOffset := reference.offset + measuredSkew
+	deviation := alignedOffset - t.offset
 	// The first frame sets the offset at once. Afterwards only video is corrected, and gradually.
 	switch {
 	case isFirstFrame && !ok:

@@ -31,7 +31,8 @@ type videoSyntax interface {
 	inspect(unit []byte) (isPicture, key bool)
 	// isContinuationSlice reports whether a unit is the second or a later slice of its picture.
 	isContinuationSlice(unit []byte) bool
-	// parameters returns the codec and its reorder depth if inspect has seen new parameters.
+	// parameters returns the codec if inspect has seen new parameters, and otherwise nil. depth is how
+	// many frames may precede a frame in decode order and follow it in display order.
 	parameters() (c media.Codec, depth int, err error)
 	// marshal joins units into an MP4 sample.
 	marshal(units [][]byte) ([]byte, error)
@@ -57,8 +58,9 @@ type videoDepacketizer struct {
 
 	// These decide whether the marker bit is trusted to end a frame.
 	sawKeyframe, markerBetweenSlices bool
-	started                          bool
-	awaitingKeySince                 time.Time // start of the wait for a keyframe, or zero
+
+	started          bool      // the first frame has ended
+	awaitingKeySince time.Time // start of the wait for a keyframe, or zero
 }
 
 // write adds a packet to the current frame, and sends each frame that it completes. lost reports
@@ -184,10 +186,12 @@ func (v *videoDepacketizer) endFrame(at time.Time) error {
 	}
 	dts := v.dts.extract(v.pts)
 	if v.dts.settling() {
-		// A decode time that is too late would understate the transit time.
+		// The earlier frames' decode times may have been too late. Those frames would seem to have
+		// arrived early, so the clock must not use them to align the tracks.
 		v.track.clock.forgetArrivals()
 	}
 	v.track.observe(dts, v.lastArrival)
+	// End the wait at a keyframe or after keyframeTimeout. A zero time counts as timed out.
 	if v.isKeyframe || at.Sub(v.awaitingKeySince) >= keyframeTimeout {
 		v.awaitingKeySince, v.sawKeyframe = time.Time{}, true
 	}
@@ -198,8 +202,8 @@ func (v *videoDepacketizer) endFrame(at time.Time) error {
 	return v.track.send(ingest.Packet{Timescale: videoClockRate, DTS: dts, PTS: v.pts, Data: data, Arrival: at})
 }
 
-// declare sends the first usable parameters. The session detects later changes in the frames
-// themselves.
+// declare stores new codec parameters, and sends them if they are the first usable ones. The session
+// detects later changes in the frames themselves.
 func (v *videoDepacketizer) declare(at time.Time) error {
 	c, depth, err := v.syntax.parameters()
 	if err != nil {

@@ -21,7 +21,8 @@ import (
 // recoveryPoint is the SEI payload type that replaces keyframes in open GOPs and intra refresh.
 const recoveryPoint = 6
 
-// parameterSets holds the latest parameter set of each type.
+// parameterSets holds the latest parameter set of each type. The order of sets is SPS, PPS for
+// H.264, and VPS, SPS, PPS for H.265. AV1 has only the sequence header.
 type parameterSets struct {
 	sets    [][]byte
 	changed bool
@@ -93,7 +94,8 @@ func (s *h264Syntax) inspect(u []byte) (isPicture, key bool) {
 	return t >= h264.NALUTypeNonIDR && t <= h264.NALUTypeIDR, t == h264.NALUTypeIDR
 }
 
-// isContinuationSlice reports whether first_mb_in_slice is not 0.
+// isContinuationSlice reports whether first_mb_in_slice is not 0. A 0 is coded as a single 1 bit,
+// right after the header byte.
 func (s *h264Syntax) isContinuationSlice(u []byte) bool { return len(u) > 1 && u[1] < 0x80 }
 
 func (s *h264Syntax) parameters() (media.Codec, int, error) {
@@ -124,8 +126,10 @@ func newH265(f *format.H265) (videoSyntax, error) {
 func (s *h265Syntax) decode(p *rtp.Packet) ([][]byte, error) {
 	// RFC 7798 forbids a fragment that is both first and last, but cameras send them. Turn such a
 	// fragment into a plain NAL unit, whose type comes from the fragment header in b[2].
-	if b := p.Payload; len(b) > 3 && h265.NALUType(b[0]>>1) == h265.NALUType_FragmentationUnit && b[2] >= 0xc0 {
-		p.Payload = append([]byte{b[0]&1 | b[2]&0x3f<<1, b[1]}, b[3:]...)
+	const firstAndLast = 0xc0 // the top two bits of the fragment header
+	if b := p.Payload; len(b) > 3 && h265.NALUType(b[0]>>1) == h265.NALUType_FragmentationUnit && b[2] >= firstAndLast {
+		unitType, layerIDTopBit := b[2]&0x3f, b[0]&1
+		p.Payload = append([]byte{unitType<<1 | layerIDTopBit, b[1]}, b[3:]...)
 	}
 	units, err := s.decoder.Decode(p)
 	return ignoreIncomplete(splitUnits(units), err, rtph265.ErrMorePacketsNeeded)
@@ -139,6 +143,7 @@ func (s *h265Syntax) inspect(u []byte) (isPicture, key bool) {
 	case h265.NALUType_PREFIX_SEI_NUT:
 		return false, len(u) > 2 && u[2] == recoveryPoint
 	}
+	// The types below VPS are picture data, and those from BLA to CRA are random access points.
 	return t < h265.NALUType_VPS_NUT, t >= h265.NALUType_BLA_W_LP && t <= h265.NALUType_CRA_NUT
 }
 

@@ -37,9 +37,9 @@ type client struct {
 	disconnect context.CancelFunc
 
 	authenticated atomic.Bool
-	receivedBytes int // bytes read before authentication
-	tornDown      atomic.Bool
-	playHeader    atomic.Pointer[base.Header] // for the pending response to PLAY
+	receivedBytes int                         // bytes read before authentication
+	tornDown      atomic.Bool                 // the client has sent TEARDOWN
+	playHeader    atomic.Pointer[base.Header] // fields that OnResponse adds to the response to PLAY
 
 	// The library handles a connection's requests in turn, but closes a session on another
 	// goroutine.

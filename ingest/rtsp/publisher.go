@@ -38,7 +38,7 @@ type publisher struct {
 	queue  chan datagram // RTP packets received over UDP
 
 	// Used only while a request is handled.
-	setupTrack int         // the track of the last SETUP request, or -1
+	setupTrack int         // index in tracks for the SETUP request being answered, or -1
 	channels   map[int]int // interleaved TCP channel of each track
 }
 
@@ -109,7 +109,7 @@ func (p *publisher) run() {
 		case d := <-p.queue:
 			p.feed.WriteRTP(d.track, d.packet, d.at)
 			p.drain()
-			sleepUntilNextRead()
+			sleepUntilNextRead() // lets packets collect, so that they are handled in batches
 		case <-c.ctx.Done():
 		}
 	}
@@ -182,6 +182,7 @@ func (p *publisher) startReceiving(s *gortsplib.ServerSession) {
 	for i, t := range p.tracks {
 		onRTP := func(packet *pion.Packet) { p.feed.WriteRTP(i, packet, time.Now()) }
 		onRTCP := func(packet rtcp.Packet) { p.feed.WriteRTCP(i, packet) }
+		// Packets over TCP bypass the library. Its callbacks get whatever still passes through it.
 		if channel, ok := p.channels[i]; ok {
 			p.client.reader.Divert(channel, onRTP, onRTCP)
 		}

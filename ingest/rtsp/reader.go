@@ -33,8 +33,8 @@ var messageStarts = []string{"RT", "AN", "DE", "GE", "OP", "PA", "PL", "RE", "SE
 // type, and would drop sender reports that come with an invalid source description. Reader also
 // repairs malformed lines in RTSP messages.
 type Reader struct {
-	// Heartbeat makes the Reader pass an empty frame to the library for each diverted frame.
-	// Otherwise the library's client would consider the connection idle.
+	// Heartbeat makes the Reader pass an empty frame to the library for each frame that goes to a
+	// callback of Divert instead. Otherwise the library's client would consider the connection idle.
 	Heartbeat bool
 	// OnMalformed is called for each diverted frame that is not RTP. It may be nil.
 	OnMalformed func()
@@ -44,9 +44,9 @@ type Reader struct {
 
 	buffer, pending []byte // pending is the part of buffer that the library has yet to read
 	rawBytes        int    // bytes to pass on unchanged after pending
-	started         bool
-	inHeader        bool
-	bodySize        int
+	started         bool   // next has seen the connection's first bytes
+	inHeader        bool   // the next line belongs to a message's header
+	bodySize        int    // the Content-Length of that message
 }
 
 // NewReader returns a Reader that passes everything on until Divert is called.

@@ -48,14 +48,14 @@ func RepairSDP(text []byte) (repaired []byte, err error) {
 	if len(session.MediaDescriptions) > maxMedias {
 		return nil, fmt.Errorf("%w: more than %d tracks", ErrSDP, maxMedias)
 	}
-	// "sendonly" marks an ONVIF back channel. A stream cannot consist only of back channels, so if
-	// every audio and video track has the attribute, the tracks are mislabeled.
-	mislabeled := !slices.ContainsFunc(session.MediaDescriptions, func(m *psdp.MediaDescription) bool {
+	// "sendonly" marks an ONVIF back channel, which carries audio to the camera. A stream cannot
+	// consist only of those, so without a regular audio or video track, the marks are wrong.
+	hasRegularTrack := slices.ContainsFunc(session.MediaDescriptions, func(m *psdp.MediaDescription) bool {
 		_, sendOnly := m.Attribute("sendonly")
 		return !sendOnly && m.MediaName.Media != "application"
 	})
 	for _, m := range session.MediaDescriptions {
-		if mislabeled {
+		if !hasRegularTrack {
 			deleteAttribute(m, "sendonly")
 		}
 		if err := repairMedia(m); err != nil {
@@ -133,7 +133,7 @@ func repairMedia(m *psdp.MediaDescription) error {
 			return fmt.Errorf("%w: invalid control URL", ErrSDP)
 		}
 	}
-	placeholder := "unknown"
+	placeholder := "unknown" // the encoding name that the track gets if it cannot be repaired
 	if len(m.MediaName.Formats) > 0 {
 		if name := repairFormat(m); name == "mpeg4-generic" || name == "mp4a-latm" {
 			placeholder = rtp.InvalidAACEncoding
@@ -199,7 +199,7 @@ func formatAttribute(m *psdp.MediaDescription, key string) (found string) {
 		switch {
 		case number == formats[0]:
 			return strings.TrimSpace(value)
-		case found == "" && !slices.Contains(formats, number):
+		case found == "" && !slices.Contains(formats, number): // the first with a wrong number
 			found = strings.TrimSpace(value)
 		}
 	}

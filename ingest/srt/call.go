@@ -57,9 +57,13 @@ func Call(ctx context.Context, udp *net.UDPConn, o CallOptions) (io.ReadCloser, 
 		return nil, fmt.Errorf("set up SRT socket: %w", err)
 	}
 	s.socket.connected = true
-	c := newConn(s, id, caller{addr: remote, id: response.SRTSocketId}, route{remote: remote}, response, start)
+	// The type caller names the other end of a conn, which here is the listener.
+	listener := caller{addr: remote, id: response.SRTSocketId}
+	c := newConn(s, id, listener, route{remote: remote}, response, start)
 	c.keys, c.lastPacketAt, s.conns[id] = keys, time.Now(), c
-	c.response.Store(new([]byte)) // any response marks the connection as established
+	// A conn ignores packets until it has stored a handshake response. A caller sends none, so store
+	// an empty one.
+	c.response.Store(new([]byte))
 	running, stop := context.WithCancel(ctx)
 	c.cancel = stop
 	r := &callReader{conn: c, done: make(chan struct{})}
@@ -70,7 +74,8 @@ func Call(ctx context.Context, udp *net.UDPConn, o CallOptions) (io.ReadCloser, 
 	return r, nil
 }
 
-// callHandshake performs the caller's side of section 4.3.1, and returns the listener's conclusion.
+// callHandshake sends the caller's two requests, induction and conclusion (draft-sharabayko-srt-01,
+// section 4.3.1), and returns the response to the second. keys is nil without a passphrase.
 func callHandshake(udp *net.UDPConn, id, sequence uint32, o CallOptions) (response *packet.CIFHandshake, keys crypto.Crypto, err error) {
 	if len(o.StreamID) > maxStreamIDSize {
 		return nil, nil, fmt.Errorf("the SRT stream ID is longer than %d bytes", maxStreamIDSize)
@@ -90,7 +95,9 @@ func callHandshake(udp *net.UDPConn, id, sequence uint32, o CallOptions) (respon
 		return nil, nil, errors.New("SRT 1.3 or later is required")
 	}
 	hs.Version, hs.HandshakeType, hs.SynCookie = handshakeVersion, packet.HSTYPE_CONCLUSION, response.SynCookie
-	hs.HasHS, hs.SRTHS = true, liveExtension(min(max(o.Latency, minLatency), maxLatency), 0)
+	// The extensions are HS (SRT's options), SID (the stream ID) and KM (the key material).
+	const noSendDelay = 0 // this side only receives
+	hs.HasHS, hs.SRTHS = true, liveExtension(min(max(o.Latency, minLatency), maxLatency), noSendDelay)
 	hs.HasSID, hs.StreamId = true, o.StreamID
 	if o.Passphrase != "" {
 		hs.HasKM, hs.SRTKM = true, &packet.CIFKeyMaterialExtension{}
@@ -104,7 +111,7 @@ func callHandshake(udp *net.UDPConn, id, sequence uint32, o CallOptions) (respon
 		}
 	}
 	response, err = exchange(udp, hs)
-	// KM is the key material. Both sides must use encryption, or neither.
+	// Both sides must use encryption, or neither.
 	if err == nil && response.HasKM != hs.HasKM {
 		err = ErrDenied
 	}
@@ -116,7 +123,9 @@ func exchange(udp *net.UDPConn, request *packet.CIFHandshake) (*packet.CIFHandsh
 	datagram := make([]byte, maxDatagramSize)
 	for range callAttempts {
 		_ = udp.SetDeadline(time.Now().Add(callInterval))
-		_, err := udp.Write(handshakePacket(0, request))
+		const unknownSocketID = 0 // a listener assigns its ID only in the last response
+		_, err := udp.Write(handshakePacket(unknownSocketID, request))
+		// Read until the answer arrives or the deadline passes.
 		for n := 0; err == nil; {
 			n, err = udp.Read(datagram)
 			switch response := parseHandshake(datagram[:n]); {

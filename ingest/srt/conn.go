@@ -40,8 +40,8 @@ var (
 type conn struct {
 	server *Server
 	id     uint32 // the server's socket ID for the connection
-	caller caller
-	route  route
+	caller caller // the encoder's address and its own socket ID
+	route  route  // where replies are sent
 	start  time.Time
 	cancel context.CancelFunc // ends the authorization
 
@@ -49,7 +49,7 @@ type conn struct {
 	keys         crypto.Crypto          // set before response; nil without encryption
 	disconnected atomic.Bool
 
-	payload     chan []byte
+	payload     chan []byte  // batches of MPEG-TS, from the server's loop to the session's goroutine
 	queuedBytes atomic.Int64 // bytes in payload
 	cause       error        // set before payload is closed; io.EOF if the encoder stopped cleanly
 
@@ -120,7 +120,8 @@ func (c *conn) rekey(p packet.Packet, now time.Time) {
 	c.send(packet.PacketHeader{ControlType: packet.CTRLTYPE_USER, SubType: packet.EXTTYPE_KMRSP}, km)
 }
 
-// tick delivers the payload that is due. An error ends the connection.
+// tick delivers the payload that has waited out the connection's latency. An error ends the
+// connection.
 func (c *conn) tick(now time.Time) error {
 	switch {
 	case c.disconnected.Load():
@@ -181,7 +182,7 @@ type payloadReader struct {
 	conn     *conn
 	session  *limit.Session
 	rest     []byte
-	expelled bool
+	expelled bool // the session has ended first
 }
 
 func (r *payloadReader) Read(p []byte) (int, error) {

@@ -25,7 +25,7 @@ const (
 )
 
 // Rejection reasons take the place of the handshake type. Values from 2000 up are libsrt's extended
-// reasons, which callers report as 1000 plus an HTTP status.
+// reasons: 2000 plus an HTTP status. Callers subtract 1000, so 2401 is reported as 1401.
 const (
 	rejectVersion      packet.HandshakeType = 1008
 	rejectBadSecret    packet.HandshakeType = 1010
@@ -172,6 +172,8 @@ func openRejection(err error) packet.HandshakeType {
 	return rejectInternal
 }
 
+// latencyOf returns the latency that the sender asks for, within minLatency and maxLatency. TSBPD
+// (timestamp-based packet delivery) is SRT's name for holding each packet that long.
 func latencyOf(hs *packet.CIFHandshake) time.Duration {
 	if !hs.HasHS {
 		return minLatency
@@ -192,7 +194,8 @@ func (c *conn) accept(hs *packet.CIFHandshake) {
 	c.server.socket.send(c.route, response)
 }
 
-// liveExtension describes a receiver in live mode. sendDelay is in milliseconds.
+// liveExtension describes a receiver in live mode. latency applies to the media that it receives,
+// and sendDelay, in milliseconds, to the unused opposite direction.
 func liveExtension(latency time.Duration, sendDelay uint16) *packet.CIFHandshakeExtension {
 	return &packet.CIFHandshakeExtension{
 		SRTVersion: srtVersion, RecvTSBPDDelay: uint16(latency.Milliseconds()), SendTSBPDDelay: sendDelay,

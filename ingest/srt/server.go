@@ -65,7 +65,7 @@ type Server struct {
 // caller identifies a connection during its handshake.
 type caller struct {
 	addr netip.AddrPort
-	id   uint32
+	id   uint32 // the caller's own socket ID
 }
 
 // New returns a server that takes over the socket of udp. The caller must close the server.

@@ -75,8 +75,8 @@ func parseOffer(body []byte) (*offer, error) {
 	return o, nil
 }
 
-// reorderDelay returns how long to wait for a missing packet. Browsers do not retransmit audio, so
-// a long wait would only interrupt the listeners of a stream without video.
+// reorderDelay returns how long to wait for a missing packet. The wait is short if the offer has only
+// audio and no retransmission (NACK), as from a browser. A long wait would only interrupt listeners.
 func (o *offer) reorderDelay() time.Duration {
 	offersNACK := func(a sdp.Attribute) bool { return a.Key == "rtcp-fb" && strings.HasSuffix(a.Value, " nack") }
 	for _, m := range o.description.MediaDescriptions {

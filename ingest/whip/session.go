@@ -45,13 +45,13 @@ type session struct {
 	ctx         context.Context
 	cancel      context.CancelCauseFunc
 	markDeleted func()
-	deleted     chan struct{}
-	closed      chan struct{}
-	input       chan trackPacket
+	deleted     chan struct{}    // closed when the client has sent DELETE
+	closed      chan struct{}    // closed when close has released everything
+	input       chan trackPacket // from the tracks' readers to receive
 
 	// Set by admit and start.
-	peer          *limit.Peer
-	ingestSession *limit.Session
+	peer          *limit.Peer    // the connection's entry in the Limiter
+	ingestSession *limit.Session // passes the media to the stream
 	pc            *pion.PeerConnection
 	receiver      *rtp.Receiver
 	tracks        map[trackID]*track
@@ -142,7 +142,8 @@ func (sess *session) negotiate(r *http.Request, o *offer) (answer []byte, err er
 	return addPreferences(answer)
 }
 
-// addTrack registers an offered track, or each of its layers.
+// addTrack registers an offered track, or each of its simulcast layers. first is the receiver's
+// existing track, which serves the first layer.
 func (sess *session) addTrack(t offeredTrack, first *rtp.Track) error {
 	if t.rids == nil {
 		sess.tracks[trackID{kind: t.kind}] = &track{Track: first}
@@ -308,7 +309,7 @@ func (sess *session) requestKeyframe() {
 // close releases whatever admit and start have set up.
 func (sess *session) close(d broadcast.DisconnectReason) {
 	// Record the outcome first, so that it is known by the time the client notices the disconnect.
-	// A client that is disconnected by a shutdown may reconnect, so that is no termination.
+	// A terminated session tells its client not to reconnect, which does not apply to a shutdown.
 	terminated := d == broadcast.Expelled && sess.server.ctx.Err() == nil
 	sess.server.removeSession(sess, terminated)
 	sess.cancel(errLost)
