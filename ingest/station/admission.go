@@ -25,7 +25,8 @@ import (
 const (
 	// yieldSilence is how long a source must have been silent for any other to replace it.
 	yieldSilence = 10 * time.Second
-	// minTakeoverSilence keeps a short delay for alerts from cutting off a pause.
+	// minTakeoverSilence is how long a source must have been silent for the music to take over. The
+	// silence alert may be set to fire sooner, but that must not cut off a presenter's pause.
 	minTakeoverSilence = 45 * time.Second
 )
 
@@ -65,8 +66,9 @@ func (s *Service) admit(ctx context.Context, r broadcast.Request, open ingest.Op
 	case <-ctx.Done():
 		return nil, ctx.Err()
 	}
+	// Each attempt to connect extends the source's block, if it has one.
 	airing, block := stream.Schedule.At(s.opts.Now()), st.refusals.renew(name)
-	show := airing.EpisodeName()
+	show := airing.EpisodeName()      // identifies this occurrence of a show; "" outside shows
 	if block.Reason == reasonSilent { // accept the connection, but keep it off the air until it sends sound
 		return s.audition(ctx, st, name, r, open), nil
 	}
@@ -80,6 +82,8 @@ func (s *Service) admit(ctx context.Context, r broadcast.Request, open ingest.Op
 		return nil, err
 	}
 	session, err := open(ctx, r)
+	// Record the refusal, except for a source that yields, whose reasonReplaced block would be
+	// overwritten.
 	if errors.Is(err, broadcast.ErrKeyInUse) && !r.Yield {
 		st.refusals.add(refusal{Name: name, At: s.opts.Now(), Reason: reasonInUse}, show)
 	}
@@ -125,8 +129,8 @@ type takeover struct {
 }
 
 // resolveConflict decides between a candidate and the source that is on the air, if there is one.
-// It returns an error if the candidate loses. Otherwise it may set r.Replace or r.Yield, and opening
-// the session makes the final decision.
+// It returns an error if the candidate loses. Otherwise opening the session makes the final decision.
+// For that, it may set r.Replace, which forces the replacement, or r.Yield, which waives newestWins.
 func (s *Service) resolveConflict(
 	ctx context.Context,
 	st *streamState,
@@ -196,9 +200,14 @@ func (s *Service) block(ctx context.Context, id media.LiveID, name, reason strin
 }
 
 // takeOffAir disconnects and blocks the stream's live source, and reports whether it did. It does
-// nothing unless a live source is connected to this node and should returns true. No source can
+// nothing unless a live source is connected to this node and mustLeave returns true. No source can
 // connect while it runs.
-func (s *Service) takeOffAir(ctx context.Context, id media.LiveID, reason string, should func(*streamState, *broadcast.Status) bool) bool {
+func (s *Service) takeOffAir(
+	ctx context.Context,
+	id media.LiveID,
+	reason string,
+	mustLeave func(*streamState, *broadcast.Status) bool,
+) bool {
 	st := s.state(id)
 	select {
 	case st.admitting <- struct{}{}:
@@ -207,7 +216,7 @@ func (s *Service) takeOffAir(ctx context.Context, id media.LiveID, reason string
 		return false
 	}
 	status, _ := s.opts.Lives.Get(id)
-	if !s.opts.Lives.IsLocal(id) || !isLive(sourceOf(&status)) || !should(st, &status) {
+	if !s.opts.Lives.IsLocal(id) || !isLive(sourceOf(&status)) || !mustLeave(st, &status) {
 		return false
 	}
 	s.opts.PlayLog.log.Info("taking source off the air", "live", id, "reason", reason)
@@ -253,6 +262,7 @@ func (s *Service) Run(ctx context.Context) {
 // does not name that source as a presenter, watchSource may disconnect the source. If there is no
 // live source, it ends the last source's entry in the play log.
 func (s *Service) watchSource(ctx context.Context, id media.LiveID) (live bool) {
+	// takeOffAir calls the function only if a live source is on this node. Otherwise live stays false.
 	s.takeOffAir(ctx, id, reasonOverrun, func(st *streamState, status *broadcast.Status) bool {
 		stream, _ := s.opts.Store.Get(ctx, id)
 		live = stream.Station != nil

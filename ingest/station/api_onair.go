@@ -194,9 +194,9 @@ func (s *Service) queueTrack(c *api.Call, _ *api.None, body *queueRequest) (api.
 	return s.control(c, request{Op: opEnqueue, Track: r}, api.Invalid("video", "cannot be added, because at most 50 tracks can wait"))
 }
 
-// newRequest checks that a user may queue a video, and returns the entry for the queue. If the
-// stream's owner queues a video that is not public, that counts as consent to broadcast it. The
-// consent is stored in the entry's Permission.
+// newRequest checks that a user may queue a video, and returns the entry for the queue of requested
+// tracks. If the stream's owner queues a video that is not public, that counts as consent to
+// broadcast it. The consent is stored in the entry's Permission.
 func (s *Service) newRequest(ctx context.Context, stream *catalog.Video, user int64, ref string) (r rotation.Request, err error) {
 	library, id := s.opts.Fallback.Player.Library, stream.LiveID()
 	v, err := s.opts.Catalog.Video(ctx, ref)
@@ -223,6 +223,7 @@ func (s *Service) newRequest(ctx context.Context, stream *catalog.Video, user in
 func (s *Service) isPlanned(ctx context.Context, id media.LiveID, video int64) (found bool) {
 	stream, _ := s.opts.Store.Get(ctx, id)
 	// Bypass the cache, whose videos may have been withdrawn since.
+	// The function plan turns programs into their lists of tracks. An unreadable list is empty.
 	_ = s.opts.Fallback.Player.Library.Plan(ctx, id, func(plan func([]fallback.Program) rotation.Plan) {
 		sources := plan(programsAt(stream.Schedule, fallbackOf(&stream), s.opts.Now()))
 		found = slices.ContainsFunc(sources, func(source rotation.Source) bool { return source.List().Index(video) >= 0 })
@@ -236,7 +237,8 @@ func (s *Service) unqueueTrack(c *api.Call, _, _ *api.None) (api.None, error) {
 	if err != nil && !errors.Is(err, catalog.ErrNotFound) {
 		return api.None{}, err
 	}
-	return s.control(c, request{Op: opDequeue, Track: rotation.Request{Track: rotation.Track{Video: v.ID}}}, nil)
+	entry := rotation.Request{Track: rotation.Track{Video: v.ID}}
+	return s.control(c, request{Op: opDequeue, Track: entry}, nil)
 }
 
 // startingPlayout wraps the PUT operation that saves a schedule. If the saved schedule is the

@@ -123,7 +123,7 @@ func addOrigin(schedule *stations.Schedule, index int, old *stations.Stream, r a
 	if old.Schedule != nil && old.Schedule.Origins[slot.URL].URL != "" {
 		// The URL was saved before. Keep its old origin, unless an earlier slot of this request has
 		// already set one, perhaps with a new password.
-		if _, changed := schedule.Origins[slot.URL]; !changed {
+		if _, isSet := schedule.Origins[slot.URL]; !isSet {
 			schedule.Origins[slot.URL] = old.Schedule.Origins[slot.URL]
 		}
 		return nil

@@ -15,6 +15,9 @@ import (
 // maxPause is how long a presenter may send digital silence before the check counts as broken.
 const maxPause = 8 * time.Second
 
+// The values of a result that has no detail text, and that concerns a stream as a whole.
+const noDetail, noItem = "", ""
+
 // The reasons for which the check can fail. The boolean says whether a reason is only a warning.
 var (
 	presenterLost   = speech.NewReason("presenter_lost", false)
@@ -51,9 +54,9 @@ func (s *Service) observePresenters(ctx context.Context) ([]health.Result, error
 		case source != stations.SourcePresenter:
 			results = append(results, s.judgeAbsence(&status, stream.Schedule))
 		case status.Vitals.Silence >= maxPause:
-			results = append(results, presenterSilent.Broken(string(id), "").For("", status.SourceName))
+			results = append(results, presenterSilent.Broken(string(id), noDetail).For(noItem, status.SourceName))
 		default:
-			results = append(results, health.Kept(string(id)).For("", status.SourceName))
+			results = append(results, health.Kept(string(id)).For(noItem, status.SourceName))
 		}
 	}
 	return results, nil
@@ -63,25 +66,26 @@ func (s *Service) observePresenters(ctx context.Context) ([]health.Result, error
 func (s *Service) judgeAbsence(status *broadcast.Status, schedule *stations.Schedule) health.Result {
 	id, now := string(status.ID), s.opts.Now()
 	airing := schedule.At(now)
-	if airing.EpisodeName() == "" {
+	if airing.EpisodeName() == "" { // no show is scheduled now
 		return health.NotDue(id)
 	}
-	last, removal := status.LastPresenter, s.removalOf(status, airing)
+	last, removalReason := status.LastPresenter, s.removalOf(status, airing)
 	// The last presenter belongs to this show if they were on the air after it started, unless they
 	// were removed for running over from the previous one.
-	hasPresented := time.Since(last.At) < now.Sub(airing.Start) && removal != reasonOverrun
-	isOnPurpose := last.HasStopped || removal == reasonDisconnected
+	sinceLastOnAir, sinceShowStart := time.Since(last.At), now.Sub(airing.Start)
+	hasPresented := sinceLastOnAir < sinceShowStart && removalReason != reasonOverrun
+	isOnPurpose := last.HasStopped || removalReason == reasonDisconnected
 	switch {
 	case hasPresented && isOnPurpose:
 		return health.NotDue(id)
-	case hasPresented && removal == reasonSilent:
-		return presenterSilent.Broken(id, "The music has taken over.").For("", last.Name)
+	case hasPresented && removalReason == reasonSilent:
+		return presenterSilent.Broken(id, "The music has taken over.").For(noItem, last.Name)
 	case hasPresented:
-		return presenterLost.Broken(id, "").For("", last.Name)
-	case len(airing.Presenters) == 0, airing.Playlist != "", airing.URL != "": // it need not be live
+		return presenterLost.Broken(id, noDetail).For(noItem, last.Name)
+	case len(airing.Presenters) == 0, airing.Playlist != "", airing.URL != "": // the show needs no presenter
 		return health.NotDue(id)
 	}
-	return presenterMissing.Broken(id, "").For("", strings.Join(airing.Presenters, ", "))
+	return presenterMissing.Broken(id, noDetail).For(noItem, strings.Join(airing.Presenters, ", "))
 }
 
 // removalOf returns the refusal.Reason for which the station took its last presenter off the air during a

@@ -50,9 +50,9 @@ type PlayLog struct {
 
 // streamLog holds one station's entries in the log.
 type streamLog struct {
-	last      stations.Play
-	lastSince time.Time // when last started, by the monotonic clock; zero once it has ended
-	unsaved   []stations.Play
+	last      stations.Play   // the newest entry
+	lastSince time.Time       // when that entry started, by the monotonic clock; zero once it has ended
+	unsaved   []stations.Play // entries that are not in the store yet; the last one is a copy of last
 	ended     []stations.Play // saved entries whose length is not saved yet
 	limiter   *rate.Limiter   // limits the rate of entries
 	deck      *playout.Deck   // the station's position in its playlists; nil until a track has played
@@ -87,10 +87,16 @@ func NewPlayLog(
 
 // Connected logs that a source has connected, so that the log also lists sources that never send a
 // title.
-func (l *PlayLog) Connected(id media.LiveID) { l.sourceEvent(id, "", true) }
+func (l *PlayLog) Connected(id media.LiveID) {
+	const noTitle, connected = "", true
+	l.sourceEvent(id, noTitle, connected)
+}
 
 // TitleSet logs a title that a source has sent, unless it only repeats the last one.
-func (l *PlayLog) TitleSet(id media.LiveID, title string) { l.sourceEvent(id, title, false) }
+func (l *PlayLog) TitleSet(id media.LiveID, title string) {
+	const connected = false
+	l.sourceEvent(id, title, connected)
+}
 
 // sourceEvent logs a live source's connection or title. The fallback.Player causes the same events,
 // but its tracks are logged by trackStarted.
@@ -164,7 +170,7 @@ func (l *PlayLog) trackEnded(id media.LiveID, played time.Duration) {
 	})
 }
 
-// positionChanged saves a change to a deck's history.
+// positionChanged saves a station's position in its playlists, which includes its queue.
 func (l *PlayLog) positionChanged(id media.LiveID, deck *playout.Deck) {
 	l.enqueueEvent(id, func(ctx context.Context, s *streamLog, _ time.Time) {
 		s.deck = deck
@@ -194,7 +200,7 @@ func (l *PlayLog) flush(ctx context.Context) {
 	}
 }
 
-// enqueueEvent has Run call f with the current time, if the stream is a station.
+// enqueueEvent has Run call f with the time of this call, if the stream is a station.
 func (l *PlayLog) enqueueEvent(id media.LiveID, f func(context.Context, *streamLog, time.Time)) {
 	at := time.Now()
 	l.enqueue(func(ctx context.Context) {

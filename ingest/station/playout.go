@@ -69,8 +69,9 @@ func (s *Service) hasMusic(stream *stations.Stream) bool {
 	})
 }
 
-// lineup returns a stream's fallback.Player.Programs. It caches them, because they are checked
-// several times a second.
+// lineup returns the function from which the player gets a stream's programs (see programsAt). It
+// caches them, because they are checked several times a second. unconfirmed lists the grants, such
+// as relayed URLs, that a restored backup has brought back and that still wait for review.
 func (s *Service) lineup(
 	id media.LiveID,
 	unconfirmed func(context.Context) grants.Waiting,
@@ -96,6 +97,7 @@ func (s *Service) lineup(
 			confirmed := suspendWaiting(schedule, id, waiting)
 			programs = programsAt(confirmed, fallbackOf(&stream), now)
 			if a := confirmed.At(now); a != nil && isRelayed(confirmed, a.Slot) {
+				// programsAt has put the scheduled slot first.
 				programs[0].Relay = s.origin(id, confirmed.Origins[a.URL])
 			}
 		}
@@ -122,7 +124,8 @@ func fallbackOf(stream *stations.Stream) (s fallback.Setting) {
 
 // programsAt returns the programs to play at a given time, in order of preference: the scheduled
 // slot, the music that a show overrides, and the fallback. As a last resort against dead air, the
-// playlists of the other slots follow, except those of shows. schedule may be nil.
+// playlists of the other slots follow, except those of shows. The jingles, if any, come last.
+// filler is the stream's fallback, and schedule may be nil.
 func programsAt(schedule *stations.Schedule, filler fallback.Setting, now time.Time) (programs []fallback.Program) {
 	if schedule == nil {
 		return []fallback.Program{{Setting: filler}}
@@ -170,7 +173,7 @@ func recurringSlotsFirst(schedule *stations.Schedule) []*stations.Slot {
 	return append(recurring, oneTime...)
 }
 
-// origin returns the way to read a slot's URL.
+// origin returns the options with which the player relays a slot's URL, or nil if it is invalid.
 func (s *Service) origin(id media.LiveID, o stations.Origin) *playout.Origin {
 	u, err := url.Parse(o.URL)
 	if err != nil {

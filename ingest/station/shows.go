@@ -61,11 +61,12 @@ func (s Shows) Recording(ctx context.Context, id media.LiveID) (isShow, showChan
 	// recorded now. Both are "" for music. known is false until the recording has been assigned.
 	name, known, err := s.Store.Episode(ctx, status.Session)
 	scheduledName := s.showToRecord(&stream, &status, name)
-	hasMusic := stream.Station.ShowsOnly() && status.Recording.Fallback
+	// Music from the fallback player spoils an episode only if the station publishes only shows.
+	hasUnwantedMusic := stream.Station.ShowsOnly() && status.Recording.Fallback
 	// Assign the recording now: to the scheduled show if it has only just begun, and otherwise to
 	// music.
 	if err == nil && !known && stream.Schedule != nil {
-		if status.Recording.Duration < maxNewRecordingDuration && !hasMusic {
+		if status.Recording.Duration < maxNewRecordingDuration && !hasUnwantedMusic {
 			name = scheduledName
 		}
 		if err = s.Store.SetEpisode(ctx, status.Session, name); errors.Is(err, state.ErrNotYet) {
@@ -73,7 +74,7 @@ func (s Shows) Recording(ctx context.Context, id media.LiveID) (isShow, showChan
 		}
 	}
 	isShow = name != ""
-	showChanged = name != scheduledName || isShow && hasMusic // music in an episode ends it too
+	showChanged = name != scheduledName || isShow && hasUnwantedMusic // music in an episode ends it too
 	return isShow, showChanged, err
 }
 
@@ -150,6 +151,7 @@ func (s Shows) Finish(ctx context.Context, session string, recorded broadcast.Re
 	if !stream.Station.ShowsOnly() {
 		return false, nil
 	}
+	// recorded.Fallback means that some of the recording is music.
 	withheld = recorded.Fallback || recorded.Duration < minEpisodeLength
 	name, known, err := s.Store.Episode(ctx, session)
 	if err == nil && !known && stream.Schedule != nil {
@@ -171,7 +173,8 @@ func (s Shows) Finish(ctx context.Context, session string, recorded broadcast.Re
 }
 
 // hasOverrun reports whether an episode continued for more than maxOverrun after its show's
-// scheduled end.
+// scheduled end. An episode may start a little early, so its show is searched for up to
+// maxNewRecordingDuration after start.
 func hasOverrun(schedule *stations.Schedule, name string, start time.Time, length time.Duration) bool {
 	for _, airing := range schedule.Between(start, start.Add(maxNewRecordingDuration)) {
 		if airing.EpisodeName() == name {

@@ -73,6 +73,7 @@ func (l *PlayLog) listTitles(ctx context.Context, video string) error {
 // at the rollover. It moves the last entry before the rollover to the start of the session.
 func carryOverTitle(plays []stations.Play, session string) {
 	firstAfter := slices.IndexFunc(plays, func(p stations.Play) bool {
+		// A session in which no title started has no entries, so those of its successor count too.
 		return p.Session == session || p.Session == broadcast.NextSession(session)
 	})
 	if firstAfter < 0 { // no title has started since the rollover

@@ -43,7 +43,8 @@ type comingTrack struct {
 	Queued   bool    `json:"queued" doc:"A user has asked for it."`
 }
 
-// listTracks returns the playing track, and predicts the next ones from a copy of the history.
+// listTracks returns the playing track, and predicts the next ones. The deck holds the station's
+// history, from which rotation.Next chooses each track. The prediction advances a copy of it.
 func (s *Service) listTracks(ctx context.Context, id media.LiveID, deck *playout.Deck) (reply response, err error) {
 	stream, err := s.opts.Store.Get(ctx, id)
 	if err = errors.Join(err, deck.Refresh(ctx)); err != nil {
@@ -60,10 +61,12 @@ func (s *Service) listTracks(ctx context.Context, id media.LiveID, deck *playout
 	} else if p != nil {
 		reply.Track = describePlaying(p)
 		history.Finish(p.Choice)
-		at = nextStart(stream.Schedule, p.Choice.Kind, at, p.Choice.Length-p.Position())
+		remaining := p.Choice.Length - p.Position()
+		at = nextStart(stream.Schedule, p.Choice.Kind, at, remaining)
 	}
 	library := s.opts.Fallback.Player.Library
 	library.Cache = &deck.Lists
+	// The function plan turns programs into their lists of tracks.
 	err = library.Plan(ctx, id, func(plan func([]fallback.Program) rotation.Plan) {
 		filler := fallbackOf(&stream)
 		for range max(upNextLength, len(history.Queue)) {
@@ -134,10 +137,10 @@ func (s *Service) sameOwner(ctx context.Context, id media.LiveID, video string) 
 func nextStart(schedule *stations.Schedule, kind rotation.Kind, start time.Time, length time.Duration) time.Time {
 	end := start.Add(length)
 	for _, a := range schedule.Between(start, end) {
-		switch running := !a.Start.After(start); {
-		case running && kind == rotation.Show && a.End.Before(end):
+		switch isRunningAtStart := !a.Start.After(start); {
+		case isRunningAtStart && kind == rotation.Show && a.End.Before(end):
 			end = a.End // a show cuts off its own last track
-		case running, a.Start.After(end): // this airing does not interrupt the track
+		case isRunningAtStart, a.Start.After(end): // this airing does not interrupt the track
 		case a.URL != "":
 			return a.End // a relayed URL takes over, and tracks resume after it
 		case a.Show && a.Playlist != "":
