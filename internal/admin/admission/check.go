@@ -12,7 +12,8 @@ import (
 )
 
 const (
-	// refusalMemory is how long a refused guest is taken to be waiting. A page asks again sooner.
+	// refusalMemory is how long a refused viewer counts as waiting. The viewer's page tries again
+	// sooner than that, so a viewer who still waits is refused again in time.
 	refusalMemory = 20 * time.Second
 	// bitRateTolerance allows for encoders that overshoot their setting a little, and for the container.
 	bitRateTolerance = 1.1

@@ -24,7 +24,7 @@ import (
 // the line. In automatic sharing mode, outside viewers are "asked" to share only while the line is
 // filling up.
 
-// viewersPerUploader is how many viewers one who uploads can supply, with slots to spare.
+// viewersPerUploader is a cautious estimate of how many viewers one uploading viewer can supply.
 const viewersPerUploader = 3
 
 var errNotAsked = &httpd.Error{Status: http.StatusForbidden, Message: "P2P sharing is not needed or not available for this viewer"}
@@ -62,20 +62,19 @@ func (p *Policy) classify(c relay.Newcomer) capacity.Viewer {
 	case !v.Outside || !p.isAsking() || !p.IsListed(c.Video):
 		v.Sharing = capacity.CannotShare
 	case !c.Shares:
-		v.Sharing = capacity.MayShare
+		v.Sharing = capacity.MayShare // has not agreed
 	case canFeedAnother(p.Line.Mesh.Get().Census(c.Video)):
-		v.Sharing = capacity.IsFed
+		v.Sharing = capacity.IsFed // other viewers or relays can supply the stream
 	default:
-		v.Sharing = capacity.Seeds
+		v.Sharing = capacity.Seeds // needs a copy from the node
 	}
 	return v
 }
 
 // canFeedAnother reports whether a stream's relays or uploading viewers can supply one more viewer.
 func canFeedAnother(c mesh.Census) bool {
-	// Viewers minus CannotUpload is the number of viewers who upload. Together they must be able to
-	// supply more viewers than the stream has now.
-	return c.Relays > 0 || viewersPerUploader*(c.Viewers-c.CannotUpload) > c.Viewers
+	uploaders := c.Viewers - c.CannotUpload
+	return c.Relays > 0 || viewersPerUploader*uploaders > c.Viewers
 }
 
 // Guard protects the P2P endpoints, which are the mesh and the tracker. In automatic mode, it

@@ -55,13 +55,13 @@ type Options struct {
 	Log           *slog.Logger
 }
 
-// Monitor collects the cluster's results, and sends alerts.
+// Monitor collects the results of all nodes' health checks, and emails alerts about the problems.
 type Monitor struct {
 	opts      Options
-	history   *history
+	history   *history // the alerts that have been emailed
 	dismissed *dismissals
-	merger    *health.Merger
-	videos    *videoView
+	merger    *health.Merger // combines the nodes' results
+	videos    *videoView     // the other nodes' results about videos
 	doctor    doctorState
 	send      func(context.Context, *Setting, message) error
 	failure   atomic.Pointer[emailFailure] // nil unless the last email failed

@@ -129,10 +129,11 @@ func (m *Monitor) queryPeer(ctx context.Context, node string, q query) (r report
 	}
 	m.history.mergeAges(r.Sent)
 	r.Results = slices.DeleteFunc(r.Results, func(r health.Result) bool {
-		// An Elsewhere result is a placeholder for a report that the peer expects from another
-		// node. Drop the site-wide ones, because this node creates its own. Keep those about a
-		// broadcast, which only its ingest node creates. A LocalView problem applies only to the peer.
-		return r.Elsewhere && r.Scope == health.OfSite || m.opts.Checks.Reason(r.Reason).LocalView
+		// An Elsewhere result is a placeholder for a result that the peer expects from another
+		// node. This node creates its own site-wide placeholders, but not those about a broadcast.
+		isSitePlaceholder := r.Elsewhere && r.Scope == health.OfSite
+		// A LocalView problem applies only to the peer.
+		return isSitePlaceholder || m.opts.Checks.Reason(r.Reason).LocalView
 	})
 	r.Problems = slices.DeleteFunc(r.Problems, func(p Problem) bool { return m.reason(p).LocalView })
 	for i, p := range r.Problems {
@@ -169,10 +170,11 @@ func (m *Monitor) collect(ctx context.Context, q query) report {
 		all.DiskForgotten = all.DiskForgotten || r.DiskForgotten
 		all.ClockDiffers = all.ClockDiffers || r.ClockDiffers
 	}
-	// Merge reports it as a problem when a result that is expected from another node is missing,
-	// unless an older node may be the reason. all.Problems adds the doctor's findings and the older
-	// nodes' problems. Then remove the dismissed problems and the duplicates.
-	problems := append(problemsOf(m.merger.Merge(all.Results, hasOlderNode)), all.Problems...)
+	// An expected result that is missing becomes a problem, unless an older node may be the reason.
+	results := m.merger.Merge(all.Results, hasOlderNode)
+	// So far, all.Problems holds only the doctor's findings and the older nodes' problems.
+	problems := append(problemsOf(results), all.Problems...)
+	// Remove the dismissed problems. merge then sorts the rest and removes duplicates.
 	all.Problems = merge(slices.DeleteFunc(problems, func(p Problem) bool { return slices.Contains(all.Dismissed, p.key()) }))
 	all.Results = nil
 	return all

@@ -33,14 +33,14 @@ func (m *Monitor) runSender(ctx context.Context) {
 	var (
 		notBefore time.Time // earliest time for the next email
 		backoff   = minInterval
-		waited    bool // problems were already due at the previous tick
+		wasDue    bool // problems were already due at the previous tick
 	)
 	for range retry.Every(ctx, min(sendInterval, minInterval)) {
 		setting, err := m.opts.Setting(ctx)
 		if err != nil {
 			continue
 		}
-		// Once the last failure is forgotten, as after a change of the setting, stop backing off.
+		// Stop backing off if the setting has changed since the last failure, or that is a day old.
 		if m.clearFailure(setting) {
 			notBefore, backoff = time.Time{}, minInterval
 		}
@@ -56,12 +56,12 @@ func (m *Monitor) runSender(ctx context.Context) {
 		due := m.dueProblems(m.collect(ctx, query{}).Problems, setting, covered)
 		// Send nothing before notBefore. Also wait one more tick after problems first become due,
 		// so that problems with one cause, such as a lost node and lost quorum, share an email.
-		if len(due) == 0 || !waited || time.Now().Before(notBefore) {
-			waited = len(due) > 0
+		if len(due) == 0 || !wasDue || time.Now().Before(notBefore) {
+			wasDue = len(due) > 0
 			continue
 		}
 		if m.sendAlert(ctx, setting, due) {
-			backoff, waited = minInterval, false
+			backoff, wasDue = minInterval, false
 			notBefore = time.Now().Add(backoff)
 		} else {
 			notBefore = time.Now().Add(backoff)
@@ -110,7 +110,7 @@ func (m *Monitor) dueProblems(problems []Problem, s *Setting, coveredKindSet int
 		// too recent, or if the problem has lasted without a break since the email. A lasting
 		// problem becomes due again when its history entry expires (see reminderInterval).
 		isTooSoon := secondsSinceSent < s.RepeatMinutes*60
-		hasLasted := p.Seconds >= secondsSinceSent
+		hasLasted := p.Seconds >= secondsSinceSent // p.Seconds is the problem's age
 		return !reason.IsEvent && !isTooSoon && !hasLasted
 	}
 	return slices.DeleteFunc(problems, func(p Problem) bool { return !isDue(p) })
@@ -125,7 +125,8 @@ func (m *Monitor) confirmedRecipients(ctx context.Context, s *Setting) []string 
 		return nil
 	}
 	return slices.DeleteFunc(slices.Clone(s.To), func(to string) bool {
-		return !slices.Contains(current.To, to) || waiting.Has(RecipientGrants.Name, "", to)
+		const anySubject = ""
+		return !slices.Contains(current.To, to) || waiting.Has(RecipientGrants.Name, anySubject, to)
 	})
 }
 

@@ -21,7 +21,7 @@ const (
 )
 
 // videoView caches the other nodes' latest health check results about videos. The nodes are queried
-// only while someone calls VideoResults, which a node with a broadcast and an open studio page do.
+// only while VideoResults is being called: during a broadcast, or while a studio page is open.
 type videoView struct {
 	merger *health.Merger
 	wanted chan struct{} // wakes runPeerQueries

@@ -122,8 +122,9 @@ func (s *Service) test(c *api.Call, _ *nodeQuery, next *setting) (testResult, er
 	if err := next.complete(current); err != nil {
 		return testResult{}, err
 	}
+	// If the bucket in use is being tested, refresh its status too, so that the two agree.
 	if next.config() == s.Active {
-		defer s.Replicas.RecheckBucket() // so that the overview agrees with the test
+		defer s.Replicas.RecheckBucket()
 	}
 	return s.check(c.Context(), locationOf(current), *next)
 }

@@ -82,19 +82,20 @@ func MeasureCost(ctx context.Context) (hallcheck.Cost, error) {
 	}
 	// Use the largest audience that played smoothly, or the smallest one if all stalled. Stalled
 	// viewers receive less than the whole stream, so derive the number served from the traffic.
-	loaded := cmp.Or(largestSmooth(steps), steps[0])
-	served := loaded.mbitPerSecond * 1e6 / testBitRate
+	withViewers := cmp.Or(largestSmooth(steps), steps[0])
+	served := withViewers.mbitPerSecond * 1e6 / testBitRate
 	if served < 1 {
 		return hallcheck.Cost{}, errOverloaded
 	}
 	// Now measure the stream without viewers. This comes last, because a node is busier just after
 	// it has started.
 	_ = retry.Sleep(ctx, c.Step/3) // for the viewers to leave
-	idle := c.measure(ctx, n.pid, 0, new(viewer.Counters))
+	const noViewers = 0
+	idle := c.measure(ctx, n.pid, noViewers, new(viewer.Counters))
 	// A garbage collection can inflate the idle sample, which would make the viewers seem free. So
 	// attribute at most half of the load to the stream.
-	stream := min(idle.cores, loaded.cores/2)
-	return hallcheck.Cost{Stream: stream, Viewer: (loaded.cores - stream) / served}, ctx.Err()
+	streamCores := min(idle.cores, withViewers.cores/2)
+	return hallcheck.Cost{Stream: streamCores, Viewer: (withViewers.cores - streamCores) / served}, ctx.Err()
 }
 
 func budgetCores() float64 { return cpuBudget * float64(runtime.GOMAXPROCS(0)) }
@@ -165,11 +166,11 @@ func (c CapacityTest) measure(ctx context.Context, pid, viewers int, counters *v
 	m := measurement{viewers: viewers, cores: usage.Cores(), memoryBytes: usage.AnonPeak}
 	m.mbitPerSecond = float64(counters.Bytes.Swap(0)) * 8 / 1e6 / usage.Wall.Seconds()
 	errorCount := counters.Errors.Swap(0)
-	stalled := float64(counters.StallTime.Swap(0)) / float64(usage.Wall) / float64(viewers)
+	stalledShare := float64(counters.StallTime.Swap(0)) / float64(usage.Wall) / float64(viewers)
 	// A stall is counted only when it ends, so viewers who receive nothing add no stall time. To
 	// detect them, also require 80% of the expected traffic.
 	receivedEnough := m.mbitPerSecond*1e6 >= 0.8*testBitRate*float64(viewers)
-	m.smooth = errorCount == 0 && stalled <= maxStalledShare && receivedEnough
+	m.smooth = errorCount == 0 && stalledShare <= maxStalledShare && receivedEnough
 	return m
 }
 

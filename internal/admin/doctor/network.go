@@ -53,7 +53,8 @@ func (c *checker) checkPorts() (results []result) {
 	// them if the running node serves RTSP, because it has then opened both.
 	if host, text, err := net.SplitHostPort(c.cfg.RTSP); err == nil && c.addrs["rtsp"] == "" {
 		if port, _ := strconv.Atoi(text); port != 0 {
-			for _, p := range []int{port + port%2, port + port%2 + 1} {
+			rtpPort := port + port%2
+			for _, p := range []int{rtpPort, rtpPort + 1} {
 				all = append(all, listener{"rtsp", "udp", net.JoinHostPort(host, strconv.Itoa(p))})
 			}
 		}

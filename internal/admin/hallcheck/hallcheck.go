@@ -25,10 +25,10 @@ type Phase string
 // The phases, in order. A failed measurement returns to Waiting.
 const (
 	Closed   Phase = "closed"
-	Waiting  Phase = "waiting"
-	Alone    Phase = "alone"
-	Together Phase = "together"
-	Server   Phase = "server"
+	Waiting  Phase = "waiting"  // phones can join
+	Alone    Phase = "alone"    // each phone downloads by itself
+	Together Phase = "together" // the phones download at the same time
+	Server   Phase = "server"   // the node's CPU is measured
 	Done     Phase = "done"
 )
 
@@ -54,24 +54,24 @@ type Service struct {
 	check *check     // nil before the first
 }
 
-// check is a link with the phones that have joined through it.
+// check is one hall check. Volunteers' phones join it through its link, a URL with a secret key.
 type check struct {
 	key    string
-	author int64
-	link   context.Context // ends with the link
-	end    context.CancelFunc
-	lease  *time.Timer
+	author int64              // ID of the user who opened the check
+	link   context.Context    // canceled when the link stops working
+	end    context.CancelFunc // cancels link
+	lease  *time.Timer        // calls end after leaseTime
 
 	phase     Phase
 	phones    []*phone
 	measured  []*phone // those in the running measurement
-	qualities []int64
+	qualities []int64  // for Options.MeasureCPU
 	startedAt time.Time
 	failure   *Failure
 	result    *Result
 
-	joined      int // counts the phones, including those that have left
-	unconnected []UnconnectedPhone
+	joined      int                // counts the phones, including those that have left
+	unconnected []UnconnectedPhone // phones that reported that their WebSocket did not open
 }
 
 // New returns a Service. Call Run to let it measure.

@@ -181,8 +181,8 @@ func (s *Service) firstLost(phones []*phone) error {
 	return nil
 }
 
-// download returns the highest rate, in bit/s, at which all the phones can receive at once. No phone
-// gets far ahead of the others, because every guest needs the same rate.
+// download returns the highest rate per phone, in bit/s, at which all the phones can receive at once.
+// No phone gets far ahead of the others, because every guest needs the same rate.
 func (s *Service) download(ctx context.Context, length time.Duration, phones ...*phone) (int64, error) {
 	d := download{phones: phones, startedAt: time.Now(), advancedAt: time.Now()}
 	for _, p := range phones {
@@ -200,6 +200,7 @@ func (s *Service) download(ctx context.Context, length time.Duration, phones ...
 	return rate, err
 }
 
+// download is the state of one download by one or more phones. Its byte counts start at its beginning.
 type download struct {
 	phones    []*phone
 	offsets   []int64 // what each phone had received before
@@ -247,7 +248,8 @@ func (d *download) sendFor(ctx context.Context, length time.Duration) (int64, er
 // received (least), but no more than maxPhoneRate permits. It fails if a phone has left.
 func (d *download) supplyPhones(least int64) error {
 	age := time.Since(d.startedAt).Seconds()
-	lead := minLeadBytes + int64(float64(least)/age*leadTime.Seconds())
+	slowestBytesPerSecond := float64(least) / age
+	lead := minLeadBytes + int64(slowestBytesPerSecond*leadTime.Seconds())
 	allowed := min(least+lead, int64(age*maxPhoneRate/8))
 	for i, p := range d.phones {
 		if p.gone.Load() {

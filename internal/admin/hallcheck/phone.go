@@ -49,11 +49,13 @@ var (
 type phone struct {
 	conn *websocket.Conn
 	wake chan struct{} // signals a change of allowed or of the status
-	spot Spot
+	spot Spot          // the phone's place in the hall, and its result
 
-	allowed, sent, received atomic.Int64 // bytes of filler since the phone connected
-	busyMilliseconds        atomic.Int64
-	gone                    atomic.Bool
+	// These count bytes of filler since the phone connected. The measurement raises allowed, write
+	// sends up to that, and the phone reports what it has received.
+	allowed, sent, received atomic.Int64
+	busyMilliseconds        atomic.Int64 // see phoneReport.Busy
+	gone                    atomic.Bool  // the connection has ended
 }
 
 // phoneStatus is the text message to a phone. Binary messages are filler.

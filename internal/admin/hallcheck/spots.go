@@ -113,11 +113,13 @@ func newWeakSpot(fastest Spot, bitRate int64) WeakSpot {
 	if fastest.Excluded == Lost {
 		return WeakSpot{Name: fastest.Name, Cause: "lost"}
 	}
+	// An access point carries fewer phones in a crowd than its rate suggests; inCrowd allows for that.
+	streams := float64(fastest.Alone) / float64(bitRate)
 	weak := WeakSpot{
 		Name:   fastest.Name,
 		Cause:  "wifi",
 		Rate:   fastest.Alone,
-		Phones: roundDown(inCrowd(float64(fastest.Alone) / float64(bitRate))),
+		Phones: roundDown(inCrowd(streams)),
 	}
 	if fastest.Busy {
 		weak.Cause = "phone"

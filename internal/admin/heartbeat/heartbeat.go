@@ -35,7 +35,7 @@ type Sender struct {
 	Review  *grants.Review // may be nil
 
 	last    atomic.Pointer[attempt]
-	refused retry.Wakers
+	refused retry.Wakers // wakes retryRefused
 }
 
 // attempt is the result of a heartbeat, with the setting to which it applies.
@@ -78,9 +78,10 @@ func (s *Sender) retryRefused(ctx context.Context) {
 }
 
 // waitsForReview reports whether the URL comes from a restored backup and has not been confirmed
-// yet. The empty arguments match any grant of this kind.
+// yet.
 func (s *Sender) waitsForReview(ctx context.Context) bool {
-	return s.Review.Waiting(ctx).Has(Grants.Name, "", "")
+	const anySubject, anyItem = "", ""
+	return s.Review.Waiting(ctx).Has(Grants.Name, anySubject, anyItem)
 }
 
 // beat sends a heartbeat if it is on and all is well, and records the result.
@@ -123,10 +124,11 @@ func statusOf(err error) heartbeatStatus {
 
 // request sends a GET request. Its error omits the URL, which is a secret.
 func request(ctx context.Context, address string) error {
+	const allowPrivate = true // only administrators set the URL
 	client := http.Client{
 		Timeout: requestTimeout,
 		Transport: &http.Transport{
-			DialContext:            fetch.Dialer(true).DialContext, // allows private addresses: only administrators set the URL
+			DialContext:            fetch.Dialer(allowPrivate).DialContext,
 			DisableKeepAlives:      true,
 			MaxResponseHeaderBytes: 64 << 10,
 		},

@@ -12,7 +12,7 @@ import (
 // A node applies a change of its network settings by restarting. The change is then "on trial", and
 // a change of the web address is undone unless an administrator confirms it in time. Below,
 // store.base is the configuration without these settings, store.wanted() is the settings of this
-// run including any that failed, and node.Config is the configuration in effect.
+// run including any that failed, and node.Config is the configuration that the node started with.
 
 // Path is the route of the settings. Its "node" parameter selects a node of the cluster.
 const Path = "/api/v1/shoal/network"
@@ -181,7 +181,8 @@ func (s *Service) httpsState() HTTPSState {
 	switch {
 	case l.Error != "":
 		h.Mode, h.Failed = wanted.Certificate, true
-	case tls.LocalCA, l.On && !tls.Enabled(): // the second was turned on after the start
+	// A listener without a configured certificate was turned on after the start, in local mode.
+	case tls.LocalCA, l.On && !tls.Enabled():
 		h.Mode, h.Ready = httpsLocal, true
 	case tls.ACME:
 		err := s.node.Certificate()

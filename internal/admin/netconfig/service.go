@@ -175,8 +175,9 @@ func (s *Service) Change(c Change) (restarts bool, err error) {
 	if err := s.check(next); err != nil {
 		return false, err
 	}
-	if closed := s.listenersToOpen(c, next); len(closed) > 0 {
-		return false, s.open(closed, next)
+	// If the change needs no restart, open its listeners in the running node.
+	if toOpen := s.listenersToOpen(c, next); len(toOpen) > 0 {
+		return false, s.open(toOpen, next)
 	}
 	if s.node.Streams() > 0 && !c.Interrupt {
 		return false, api.CodeErrorf(http.StatusConflict, "restart_interrupts",

@@ -37,20 +37,18 @@ type listener struct {
 }
 
 var (
-	https  = listener{"https", 8443, true, 0}
-	webRTC = listener{"webrtc", 8189, true, 1}
+	https  = listener{name: "https", usualPort: 8443, tcp: true}
+	webRTC = listener{name: "webrtc", usualPort: 8189, tcp: true, udpPortCount: 1}
 )
 
 // protocols are the listeners besides https.
-// The columns are name, usualPort, tcp and udpPortCount. RTSP needs two UDP ports, for RTP and
-// RTCP.
 var protocols = []listener{
-	{"srt", 8890, false, 1},
+	{name: "srt", usualPort: 8890, udpPortCount: 1},
 	webRTC,
-	{"icecast", 8000, true, 0},
-	{"rtsp", 8554, true, 2},
-	{"rtmps", 1936, true, 0},
-	{"webtransport", 8080, false, 1},
+	{name: "icecast", usualPort: 8000, tcp: true},
+	{name: "rtsp", usualPort: 8554, tcp: true, udpPortCount: 2}, // for RTP and RTCP
+	{name: "rtmps", usualPort: 1936, tcp: true},
+	{name: "webtransport", usualPort: 8080, udpPortCount: 1},
 }
 
 // listeners holds all optional listeners. HTTPS comes first, because RTMPS depends on it.
@@ -153,6 +151,7 @@ func (s settings) applyValid(base *config.Config) (*config.Config, map[string]er
 	if cfg, err := s.apply(base); err == nil {
 		return cfg, nil
 	}
+	// valid holds the settings accepted so far, and cfg is a copy of base with those applied.
 	cfg, invalid := new(*base), map[string]error{}
 	valid := settings{Certificate: s.Certificate, Email: s.Email, NoFederation: s.NoFederation}
 	try := func(key string, next settings) {

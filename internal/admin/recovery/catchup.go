@@ -95,11 +95,11 @@ func (k *keeper) catchUp(ctx context.Context) error {
 	} else if err != nil {
 		return err
 	}
-	known, err := k.src.readLineage(ctx)
-	// At the first start after a restore or promotion, the new generation has no branch ID yet.
-	// Give it one, and record the position from which it continues. A join begins no new
-	// generation.
-	if err == nil && known.Branches[k.src.Generation] == 0 && !position.Joined {
+	included, err := k.src.readLineage(ctx)
+	// At the first start after a restore or promotion, the new generation has no branch ID yet. That
+	// ID marks the lists written from now on. Create it, and record the position from which the
+	// generation continues. A join begins no new generation.
+	if err == nil && included.Branches[k.src.Generation] == 0 && !position.Joined {
 		err = k.src.beginBranch(ctx, position)
 	}
 	if err != nil {
@@ -110,14 +110,14 @@ func (k *keeper) catchUp(ctx context.Context) error {
 	if k.isDiskAway() {
 		return nil
 	}
-	err = k.applyMissed(ctx, known, position)
+	err = k.applyMissed(ctx, included, position)
 	k.caughtUp = err == nil
 	return err
 }
 
 // applyMissed applies the other nodes' lists that the state does not include yet. If all succeed,
 // it records them in the lineage and removes the location's marker.
-func (k *keeper) applyMissed(ctx context.Context, known lineage, position Position) error {
+func (k *keeper) applyMissed(ctx context.Context, included lineage, position Position) error {
 	lists, err := k.otherLists(ctx, position)
 	if err != nil {
 		return err
@@ -127,8 +127,9 @@ func (k *keeper) applyMissed(ctx context.Context, known lineage, position Positi
 		return nil
 	}
 	for _, e := range lists {
-		if !known.hasApplied(e) {
-			err = errors.Join(err, k.applyList(ctx, e, position, known.hasCommitted(e, position, k.src.Generation)))
+		if !included.hasApplied(e) {
+			hasCommitted := included.hasCommitted(e, position, k.src.Generation)
+			err = errors.Join(err, k.applyList(ctx, e, position, hasCommitted))
 		}
 	}
 	if err != nil {

@@ -22,6 +22,7 @@ import (
 	"shoal/internal/sys/damage"
 )
 
+// helperTimeout bounds a call of Options.SetupPassword.
 const helperTimeout = 5 * time.Second
 
 // Options configures the API of the recovery page.
@@ -202,8 +203,8 @@ func (h *handler) finishRestore() {
 }
 
 // setAside moves the state, its thumbnails, and the damaged file with its spare copy into a new
-// directory, so that the node starts without them. The package named "holds" later looks for its
-// own file in that directory.
+// directory, so that the node starts without them. The files are kept and not deleted, because
+// package holds later looks for its own file among them.
 func (h *handler) setAside() error {
 	t := h.Store.target
 	kept, err := os.MkdirTemp(t.Data, damage.DamagedDirPrefix)

@@ -46,11 +46,11 @@ type keeper struct {
 	// requests cuts a rest short. The keeper closes each channel after its next update.
 	requests chan chan struct{}
 
-	caughtUp bool
+	caughtUp bool   // catchUp has no more lists to apply
 	scanned  uint64 // index of the state that the stored list describes
 	checksum uint64 // of that state's restrictions; 0 if unknown
-	// expectsChange is set while a request waits. update then saves without first computing the
-	// checksum, because that would scan the state twice.
+	// expectsChange is set while a request waits. Normally update first computes the checksum, to see
+	// whether anything has changed. Now it saves at once, so that the state is not scanned twice.
 	expectsChange bool
 }
 
@@ -146,13 +146,13 @@ func (k *keeper) update(ctx context.Context) (rest time.Duration, err error) {
 	if !k.expectsChange {
 		checksum, err = k.src.State.Checksum(ctx)
 	}
-	rest = min(restFactor*time.Since(start), maxRest)
+	rest = min(restFactor*time.Since(start), maxRest) // only the checksum's scan counts
 	if err == nil && (k.expectsChange || checksum != k.checksum) {
 		k.checksum = 0 // unknown until the save has succeeded
 		err = k.save(ctx)
 	}
-	// If the state has changed meanwhile, the list may describe a later one than index. Leave
-	// scanned as it is then, so that the next update scans again.
+	// If the state has changed meanwhile, the list may describe a later state than the one at index.
+	// Leave scanned as it is then, so that the next update scans again.
 	if err == nil && k.src.State.Reader.Index() == index {
 		k.scanned, k.checksum = index, checksum
 	}
@@ -200,7 +200,7 @@ func (k *keeper) replace(ctx context.Context, own []entry, previous [][]byte) er
 		return err
 	}
 	e := entry{
-		sequence: known.branch(k.src.Generation),
+		sequence: known.branch(k.src.Generation), // for a list, this ID tells which restore it follows
 		made:     time.Now(),
 		node:     k.src.Node,
 		index:    k.src.Index(), // read after the scan, so that the list never seems older than it is

@@ -124,9 +124,9 @@ func (s *Store) unreadableError(cause error) error {
 
 // owners describes the administrators of a backup.
 type owners struct {
-	grants   map[string][]string // by password hash: the IDs of the grants on which its login depends
-	lineage  lineage
-	position Position
+	grants   map[string][]string // by password hash: the fingerprints of the grants that its login needs
+	lineage  lineage             // records which lists of restrictions the backup includes
+	position Position            // the point in the site's history at which the backup was made
 }
 
 // readOwners restores a backup's database into a temporary directory to read it.
@@ -169,13 +169,13 @@ func (o *owners) read(ctx context.Context, p state.Proposer, r state.Reader) err
 	admins, err := readAdmins(ctx, catalog.New(p, r))
 	for _, a := range admins {
 		id := strconv.FormatInt(a.id, 10)
-		// The login depends on three grants: the password, the account and the role. The
-		// fingerprint of each is computed from its kind, its subject, its item (empty here) and its
-		// version.
+		// The login depends on three grants: the password, the account and the role. The last
+		// argument tells each from a later grant to the same username.
+		const noItem = ""
 		o.grants[a.hash] = []string{
-			key.Fingerprint("password", a.name, "", a.hash),
-			key.Fingerprint("user", a.name, "", id),
-			key.Fingerprint("administrator", a.name, "", id),
+			key.Fingerprint("password", a.name, noItem, a.hash),
+			key.Fingerprint("user", a.name, noItem, id),
+			key.Fingerprint("administrator", a.name, noItem, id),
 		}
 	}
 	return err
@@ -191,8 +191,8 @@ func (s *Store) currentHashes(ctx context.Context, o *owners, source location) (
 			return nil, err
 		}
 	}
-	for hash, ids := range o.grants {
-		if !slices.ContainsFunc(ids, func(id string) bool { return revoked[id] }) {
+	for hash, fingerprints := range o.grants {
+		if !slices.ContainsFunc(fingerprints, func(f string) bool { return revoked[f] }) {
 			hashes = append(hashes, hash)
 		}
 	}

@@ -18,8 +18,9 @@ import (
 // makes the location's backups. A "keeper" maintains its "list of restrictions", a small file that
 // names withdrawn content and revoked access, so that a restore does not bring them back.
 
-// The schedule uses only the running time. The interval between backups starts short and doubles,
-// so that a board that runs for one evening still saves that evening's changes.
+// The schedule depends on how long the node has run, and not on the time of day. The interval between
+// backups starts short and doubles, so that a board that runs for one evening still saves that
+// evening's changes.
 const (
 	checkInterval = 5 * time.Minute
 	firstInterval = 15 * time.Minute

@@ -98,6 +98,7 @@ func (c *Change) verifiedAccount(ctx context.Context) (dyndns.Account, error) {
 		Token:     strings.TrimSpace(c.Token),
 		UpdateURL: strings.TrimSpace(c.UpdateURL),
 	}
+	// The name must be one for which an ACME certificate can be ordered.
 	certifiable := listen.TLSConfig{ACME: true, Hosts: []string{a.Name}}
 	switch {
 	case certifiable.Validate() != nil || listen.IsLocalName(a.Name):

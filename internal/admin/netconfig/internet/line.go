@@ -34,8 +34,8 @@ func isPublic(a netip.Addr) bool { return a.IsValid() && fetch.CheckHost(a.Strin
 // addrText returns "" for the zero Addr.
 func addrText(a netip.Addr) string { return string(a.AppendTo(nil)) }
 
-// classifyLine interprets the router's answer. The observed address, from which the Internet sees
-// the node, is zero if it is unknown.
+// classifyLine compares two addresses. router is the outer address that the router reports. observed
+// is the one from which the Internet sees the node, or zero if that is unknown.
 func classifyLine(router, observed netip.Addr, routerErr error) *Line {
 	line := &Line{Kind: linePublic, Address: addrText(router)}
 	switch {
@@ -50,8 +50,9 @@ func classifyLine(router, observed netip.Addr, routerErr error) *Line {
 	return line
 }
 
-// checkLine asks the router and, once the node has a name, also deSEC's address service. If the
-// address has changed, the name follows now instead of at its next check.
+// checkLine updates s.line. It asks the router for its address and, once the node has a DNS name,
+// also the DNS provider deSEC. If the address differs from the published one, it restarts the job
+// that updates the name, instead of waiting for that job's next check.
 func (s *Service) checkLine(ctx context.Context) {
 	router, err := portmap.ExternalAddress(ctx)
 	var observed netip.Addr
@@ -68,8 +69,9 @@ func (s *Service) checkLine(ctx context.Context) {
 	}
 }
 
-// addressFinder returns a function that finds the address to publish. It asks the Internet only
-// when the router's answer differs from the last result.
+// addressFinder returns a function that finds the address to publish. The function asks the
+// Internet only when the router's answer differs from the last observed address. It also updates
+// s.line.
 func (s *Service) addressFinder(client *dyndns.Client) func(context.Context) (netip.Addr, error) {
 	var observed netip.Addr
 	return func(ctx context.Context) (_ netip.Addr, err error) {

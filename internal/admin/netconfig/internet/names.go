@@ -132,6 +132,7 @@ func (s *Service) runPublicName(ctx context.Context) {
 		s.awaitMapping(ctx)
 	}
 	certifyIsWaiting := isOpen
+	// Follow checks the address repeatedly, updates DNS if needed, and yields each outcome.
 	for record, err := range client.Follow(ctx, host, current.PublicRecord, s.addressFinder(client)) {
 		s.report(&s.public, host, err)
 		s.record(current.Account, func(next *settings) {
@@ -182,12 +183,12 @@ func (s *Service) runHallName(ctx context.Context) {
 	defer s.hallBlocked.Store(false)
 	cfg := acme.Config{Hosts: []string{host}, SetTXT: client.SetTXT}
 	certifying.Go(func() { s.certify(ctx, &s.hall, cfg, ready) })
-	var served netip.Addr
+	var served netip.Addr // the last address for which the loop has waited to appear in DNS
 	for record, err := range client.Follow(ctx, host, current.HallRecord, findLocalAddress) {
 		s.report(&s.hall, host, err)
 		s.record(current.Account, func(next *settings) { next.HallRecord = record })
-		// This certificate is validated through a TXT record, so certify need not wait for the
-		// address.
+		// This certificate is validated through a TXT record, so certify may start at once. The wait
+		// for the address is for the lookup below.
 		if err == nil && served != record.Address {
 			ready.send()
 			client.AwaitAddress(ctx, host, record.Address)

@@ -30,7 +30,7 @@ func (s *Service) PublicAddress() netip.Addr {
 
 // IsForwarded reports whether an HTTPS request has passed through the router of an open node. That
 // includes a client in the hall that uses the public name and is looped back by the router. Under
-// that name, such a client can reach only the forwarded ports.
+// that name, such a client can reach only the forwarded ports. IsOutside excludes that client.
 func (s *Service) IsForwarded(r *http.Request) bool {
 	return r.TLS != nil && s.IsOpen() && s.localNetwork().isOutside(api.RemoteAddr(r))
 }
@@ -40,7 +40,7 @@ func (s *Service) IsOutside(r *http.Request) bool { return s.IsOutsideAddr(api.R
 
 // IsOutsideAddr is like IsOutside for a client's address. A client with the line's own public
 // address is in the hall, and has been looped back by the router. One with the router's local
-// address may be anywhere, and counts as outside.
+// address counts as outside, because some routers put their own address on forwarded traffic.
 func (s *Service) IsOutsideAddr(client netip.Addr) bool {
 	client = client.Unmap()
 	if !s.IsOpen() || !client.IsValid() || client == s.PublicAddress() {
@@ -102,8 +102,8 @@ func (s *Service) runUDPPort(ctx context.Context) {
 // mapped the port, the router must have a manual rule for it. While the request for a mapping is
 // unanswered, the two cannot be told apart, so nothing is stored.
 func (s *Service) recordSTUN(next *settings) {
-	isAsking := next.WebRTC && s.udpMapping.Load() == nil
-	if isAsking {
+	awaitsMapping := next.WebRTC && s.udpMapping.Load() == nil
+	if awaitsMapping {
 		return
 	}
 	setOnce(&next.STUNReached)

@@ -62,18 +62,18 @@ type Service struct {
 	node     Node
 	settings atomic.Pointer[settings]
 	updating chan struct{} // a lock that is held during disk writes
-	retries  *rate.Limiter
+	retries  *rate.Limiter // limits an administrator's retries of a certificate order
 
-	public, hall   managedName
-	restartPort    signal
-	restartUDPPort signal
-	visited        signal // a client on the Internet has connected
-	sawConnection  signal // a client has connected with WebRTC through the router
-	sawSTUN        signal // a packet from the Internet has reached the UDP port
+	public, hall   managedName // the names of the router's address and of the node's private one
+	restartPort    signal      // restarts runPort, which forwards the HTTPS port
+	restartUDPPort signal      // restarts runUDPPort, which forwards the port of WebRTC
+	visited        signal      // a client on the Internet has connected
+	sawConnection  signal      // a client has connected with WebRTC through the router
+	sawSTUN        signal      // a packet from the Internet has reached the UDP port
 
 	line        atomic.Pointer[Line]            // nil until the router has been asked
-	mapping     atomic.Pointer[portmap.Mapping] // likewise
-	udpMapping  atomic.Pointer[portmap.Mapping] // likewise
+	mapping     atomic.Pointer[portmap.Mapping] // the router's answer about port 443; nil until then
+	udpMapping  atomic.Pointer[portmap.Mapping] // the same for the UDP port
 	network     atomic.Pointer[localNetwork]
 	hallBlocked atomic.Bool // the network's resolver hides the hall's name
 }
@@ -135,8 +135,8 @@ func (s *Service) httpsPort() uint16 {
 	return https.Addr().(*net.TCPAddr).AddrPort().Port()
 }
 
-// usesLocalCA reports whether HTTPS is on, with the local certificate authority. Without a
-// certificate in the configuration, it was turned on after the start, which allows no other.
+// usesLocalCA reports whether HTTPS is on, with the local certificate authority. If the configuration
+// has no certificate, HTTPS was turned on after the start, and that always uses the local authority.
 func (s *Service) usesLocalCA() bool {
 	configured := s.node.Config.TLS
 	return s.node.HTTPS.Get() != nil && (configured.LocalCA || !configured.Enabled())

@@ -17,9 +17,9 @@ import (
 
 var errNoPublicCertificate = errors.New("no public certificate for this name")
 
-// TLSConfig adds the public certificates to a configuration with the local authority's or the
-// operator's. It chooses by the name that the client asks for, so IP addresses and local names keep
-// working when a public certificate has expired.
+// TLSConfig adds the public certificates to own, which has the certificate from the local authority
+// or the operator's files. It chooses by the name that the client asks for, so IP addresses and
+// local names keep working when a public certificate has expired.
 func (s *Service) TLSConfig(own *tls.Config) *tls.Config {
 	c := own.Clone()
 	c.NextProtos = append(slices.Clip(c.NextProtos), acmez.ACMETLS1Protocol)
@@ -35,6 +35,7 @@ func (s *Service) TLSConfig(own *tls.Config) *tls.Config {
 		if s.node.ACME != nil && s.node.ACME.Manages(name) {
 			return s.node.ACME.GetCertificate(hello)
 		}
+		// The node has a public name if it uses tls.acme, or if it is or was open to the Internet.
 		isPublished := s.node.ACME != nil || s.access() != ""
 		if isPublished && isOutside(clientOf(hello)) {
 			return nil, errNoPublicCertificate // the local certificate lists private addresses
@@ -62,6 +63,7 @@ func (s *Service) noteVisit(hello *tls.ClientHelloInfo) {
 		return
 	}
 	client := clientOf(hello)
+	// Only a certificate authority that validates the name offers this protocol alone.
 	isValidation := slices.Equal(hello.SupportedProtos, []string{acmez.ACMETLS1Protocol})
 	isLoopedBack := client == current.PublicRecord.Address
 	isVisitor := isPublic(client) && !isLoopedBack && !isNeighbor(client)
