@@ -59,9 +59,9 @@ func (o Offer) Nodes() (all []link.Peer) {
 func (o Offer) Streams() (all []link.Stream) {
 	add := func(id media.LiveID, state broadcast.State) {
 		if v, ok := o.Library.Video(string(id)); ok && !slices.ContainsFunc(all, func(s link.Stream) bool { return s.ID == id }) {
-			_, held := o.Hub.Stream(id)
+			_, isInMemory := o.Hub.Stream(id)
 			all = append(all, link.Stream{
-				ID: id, Title: v.Name, State: state.String(), Unlisted: v.Privacy != catalog.Public, Held: held,
+				ID: id, Title: v.Name, State: state.String(), Unlisted: v.Privacy != catalog.Public, Held: isInMemory,
 				Captions: o.Captions.Languages(context.Background(), id), EmbeddedLanguage: o.Captions.EmbeddedLanguage(id),
 			})
 		}
@@ -70,9 +70,11 @@ func (o Offer) Streams() (all []link.Stream) {
 		add(s.ID, s.State)
 	}
 	for _, s := range o.Hub.Streams() {
-		isLanguage := o.Languages.Parent(s.ID()) != s.ID()
+		// An interpreter's audio is a stream of its own, whose parent is the stream that it translates.
+		isInterpreterAudio := o.Languages.Parent(s.ID()) != s.ID()
+		hasServableMedia := relay.AdmittedWindow(o.Gate, s, media.Main) != nil
 		// add skips the streams that are already listed, so only those that have ended remain.
-		if relay.AdmittedWindow(o.Gate, s, media.Main) != nil && !isLanguage {
+		if hasServableMedia && !isInterpreterAudio {
 			add(s.ID(), broadcast.Ended)
 		}
 	}

@@ -42,6 +42,7 @@ var (
 	}
 )
 
+// lostContact returns the reason for a problem in which this node cannot reach others.
 func lostContact(code string, emailedSince health.Release) *health.Reason {
 	return &health.Reason{Code: code, LocalView: true, Page: "/admin/nodes", EmailedSince: emailedSince, EmailDelay: time.Minute}
 }
@@ -114,7 +115,8 @@ func (c Cluster) observeServers(ctx context.Context) ([]health.Result, error) {
 	}
 	var results []health.Result
 	for _, m := range members {
-		// Expected marks a member that has never connected, and so cannot be lost.
+		// m.Expected (unrelated to health.Expected) marks a member that has never connected, and so
+		// cannot be lost.
 		if !m.Expected {
 			results = append(results, c.observePeer(ctx, m.ID).Named(m.Name))
 		}

@@ -45,7 +45,8 @@ func (c Cluster) observeDelivery(ctx context.Context) ([]health.Result, error) {
 	return results, nil
 }
 
-// expectedDeliveries returns a result for each other node that could serve a local broadcast.
+// expectedDeliveries returns a result for each other node that could serve a local broadcast. An
+// offline node has failed. An online node gets a placeholder (health.Expected) for its own report.
 func (c Cluster) expectedDeliveries(s *broadcast.Status) (results []health.Result) {
 	online, offline := c.Agent.MediaNodes()
 	for _, node := range online {
@@ -54,10 +55,10 @@ func (c Cluster) expectedDeliveries(s *broadcast.Status) (results []health.Resul
 		}
 	}
 	for _, node := range offline {
-		// Skip a node that has never connected (Expected), a venue's node that may be switched off,
-		// and the public server, whose line has its own check.
-		isAnotherVenue := c.Agent.AtVenue(node.ID) && !c.Agent.AtVenue(c.Agent.ID())
-		if node.Expected || isAnotherVenue || node.ID == c.Streams.PublicServer() {
+		// Skip a node that has never connected (node.Expected), a venue's node that may be switched
+		// off, and the public server, whose Internet connection has its own check.
+		mayBeSwitchedOff := c.Agent.AtVenue(node.ID) && !c.Agent.AtVenue(c.Agent.ID())
+		if node.Expected || mayBeSwitchedOff || node.ID == c.Streams.PublicServer() {
 			continue
 		}
 		results = append(results, deliveryFailed.Broken(string(s.ID), "The server is unreachable.").For(node.ID, node.Name))
@@ -72,13 +73,14 @@ func (c Cluster) reception(ctx context.Context, s *broadcast.Status) health.Resu
 	if !isFollowed || s.Info.Updated.IsZero() || c.Lives.IsPaused(s.ID) {
 		return health.NotDue(id)
 	}
-	late := time.Since(s.Info.Updated)
-	if late < maxLateness {
+	sinceLastMedia := time.Since(s.Info.Updated)
+	if sinceLastMedia < maxLateness {
 		r := health.Kept(id)
-		r.Values = map[string]float64{"lateSeconds": late.Round(100 * time.Millisecond).Seconds()}
+		r.Values = map[string]float64{"lateSeconds": sinceLastMedia.Round(100 * time.Millisecond).Seconds()}
 		return r
 	}
-	// Do not judge a stream that this node plays with a safety delay, or receives from a venue.
+	// Do not judge a stream that this node plays with a safety delay (Playout is set), or that
+	// reaches it from a venue while it is not at one itself.
 	if s.Playout != nil || !c.Agent.AtVenue(c.Agent.ID()) && c.Agent.AtVenue(s.Node) {
 		return health.NotDue(id) // the venue's board checks its line to this server
 	}
@@ -90,5 +92,5 @@ func (c Cluster) reception(ctx context.Context, s *broadcast.Status) health.Resu
 	if source.State != broadcast.Running || source.Vitals.BitRate == 0 && !source.Fallback {
 		return health.NotDue(id) // the source has its own check
 	}
-	return deliveryFailed.Broken(id, fmt.Sprintf("The server has received nothing for %.0f s.", late.Seconds()))
+	return deliveryFailed.Broken(id, fmt.Sprintf("The server has received nothing for %.0f s.", sinceLastMedia.Seconds()))
 }

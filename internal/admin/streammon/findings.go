@@ -12,14 +12,15 @@ import (
 	"shoal/internal/sys/retry"
 )
 
-// Results is the source of the whole cluster's results.
+// Results provides the health check results of the whole cluster.
 type Results interface {
 	// VideoResults returns the latest results about videos, without waiting for other nodes.
 	VideoResults() []health.Result
 }
 
-// ReportChecks turns the problems of this node's broadcasts into findings, until ctx ends. The status in
-// the studio, the lists and the control links, and later the summary, all come from those.
+// ReportChecks copies the problems that health checks have found into the status of this node's
+// broadcasts, until ctx ends. There, a problem is called a finding. The studio, the lists, the
+// control links and the broadcast's summary all show findings.
 func (m *Monitor) ReportChecks(ctx context.Context, cluster Results) {
 	for range retry.Every(ctx, sampleInterval) {
 		open := m.o.Lives.Local()
@@ -28,29 +29,29 @@ func (m *Monitor) ReportChecks(ctx context.Context, cluster Results) {
 		}
 		results := cluster.VideoResults()
 		for i := range open {
-			m.o.Lives.ReportChecks(open[i].ID, checked(&open[i], results))
+			m.o.Lives.ReportChecks(open[i].ID, summarizeResults(&open[i], results))
 		}
 	}
 }
 
-// checked sums up the results that concern a broadcast or a rehearsal.
-func checked(s *broadcast.Status, results []health.Result) vitals.Checked {
+// summarizeResults sums up the results that concern a broadcast or a rehearsal.
+func summarizeResults(s *broadcast.Status, results []health.Result) vitals.Checked {
 	stream := string(cmp.Or(s.RehearsalOf, s.ID))
 	var c vitals.Checked
-	hasSource := false
+	sourceCheckRan := false
 	for i := range results {
 		r := &results[i]
 		if r.Scope != health.OfBroadcast || !r.Concerns(stream) {
 			continue
 		}
-		hasSource = hasSource || r.Check == sourceCheck
+		sourceCheckRan = sourceCheckRan || r.Check == sourceCheck
 		c.Pending = c.Pending || r.IsPending()
-		// A result with a Finding is already in the stream's status, and is not added again.
+		// r.Finding is set if the result was derived from a finding, which the status already has.
 		if r.IsProblem() && r.Finding == "" {
 			c.Findings = addFinding(c.Findings, r)
 		}
 	}
-	c.Pending = c.Pending || !hasSource // the checks have not run since the stream began
+	c.Pending = c.Pending || !sourceCheckRan // the checks have not run since the stream began
 	return c
 }
 

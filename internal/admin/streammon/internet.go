@@ -38,8 +38,8 @@ type Flow struct {
 
 // reception tracks how much of one stream crosses the line.
 type reception struct {
-	followedAt time.Time // when the server last followed the stream, or did not have to
-	dropped    int
+	followedAt time.Time        // when the server last followed the stream, or did not have to
+	dropped    int              // Flow.DroppedGroups at the previous update
 	degraded   vitals.Reception // the latest state of a slow line
 	degradedAt time.Time
 }
@@ -95,12 +95,14 @@ func (m *Monitor) internet(ctx context.Context, s *broadcast.Status, server stri
 			f = withDelayBacklog(f, delay, reserve)
 		}
 		if f != nil && f.Capacity > 0 && !f.Stalled {
-			m.setLineRate(f.Capacity, false) // measured by the stream, not by a test
+			const tested = false // measured by the stream
+			m.setLineRate(f.Capacity, tested)
 		}
 		// Shadow is the stream's standby node, which must follow the stream even without viewers.
 		mustFollow := hasMedia && s.Shadow == server
 		in.Line = r.update(f, mustFollow, time.Now())
 	}
+	// in.Line is how much reaches the server, and in.Viewers is how much reaches its viewers.
 	in.Viewers = in.Line
 	if isDelayed {
 		in.Delay, in.Reserve = delay.Seconds(), max(0, reserve).Round(time.Second).Seconds()
@@ -133,12 +135,11 @@ func (m *Monitor) adviseBitRate(in *vitals.Internet, s *broadcast.Status) {
 	// The advised bit rate is needed when the stream does not fit the line. So derive it from the
 	// stream's own rate, and lower it below if the line has a current measurement.
 	in.Advised = recommend(int64(max(s.Vitals.BitRate, s.Info.Rates[media.Main].Average)))
-	// Use the line's measured rate only if it is current, and something still crosses the line. The
-	// result of a line test is current while the stream fits the line. Any measurement is current
-	// for recoveryTime, and a stream that fills the line keeps renewing its measurement.
 	fits := in.Line == vitals.Everything || in.Line == vitals.Idle
 	rate := m.lineRate()
-	isCurrent := rate.tested && fits || time.Since(rate.at) <= recoveryTime
+	testStillHolds := rate.tested && fits
+	// A stream that fills the line keeps renewing its measurement.
+	isCurrent := testStillHolds || time.Since(rate.at) <= recoveryTime
 	if rate.bits > 0 && in.Line != vitals.Nothing && isCurrent {
 		in.LineRate = rate.bits
 		in.Advised = min(in.Advised, recommend(rate.bits))

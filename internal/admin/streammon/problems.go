@@ -43,7 +43,7 @@ type problemLog struct {
 	entries []*entry // oldest first
 
 	// Only save and writeFile use these.
-	written []byte
+	written []byte // the content of problemsFile
 	retryAt time.Time
 }
 
@@ -127,18 +127,18 @@ func closingReport(r report, s *broadcast.Status) report {
 		r.Problems = s.Vitals.Cleared
 	}
 	// The report is final only if this node saw the session end as its ingest node. It did not if
-	// the session has moved, or if this node only kept it open for an unreachable node.
+	// the session has moved, or if this node only kept it open for an unreachable one (LostNode).
 	r.Final = !hasMoved && r.LostNode == ""
 	return r
 }
 
 // due queues the reports that should be saved now, and returns all queued reports that are not
-// saved yet. isNew is true if this call has queued one. It also forgets the closed reports that are
-// saved, and those that are older than the newest maxUnsaved closed ones.
-func (l *problemLog) due() (all map[*entry]report, isNew bool) {
+// saved yet. queuedAny is true if this call has queued one. It also forgets the closed reports that
+// are saved, and those that are older than the newest maxUnsaved closed ones.
+func (l *problemLog) due() (pending map[*entry]report, queuedAny bool) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
-	all = map[*entry]report{}
+	pending = map[*entry]report{}
 	closed := 0
 	for i, e := range slices.Backward(l.entries) {
 		if e.isClosed() {
@@ -151,26 +151,26 @@ func (l *problemLog) due() (all map[*entry]report, isNew bool) {
 		hasNewKindOfProblem := len(e.Problems) > len(e.queued.Problems)
 		isDue := e.isClosed() || hasNewKindOfProblem || time.Since(e.queuedAt) >= saveInterval
 		if isDue && !e.equal(e.queued) {
-			e.queued, e.queuedAt, isNew = e.report, time.Now(), true
+			e.queued, e.queuedAt, queuedAny = e.report, time.Now(), true
 		}
 		if !e.queued.equal(e.saved) {
-			all[e] = e.queued
+			pending[e] = e.queued
 		}
 	}
-	return all, isNew
+	return pending, queuedAny
 }
 
 // save stores the reports that are due. Those that the cluster cannot accept go to a file.
 func (l *problemLog) save(ctx context.Context) {
-	all, hasNew := l.due()
+	pending, queuedAny := l.due()
 	// A newly queued report is tried at once. Those that have failed before wait until retryAt.
-	if len(all) == 0 || !hasNew && time.Now().Before(l.retryAt) {
+	if len(pending) == 0 || !queuedAny && time.Now().Before(l.retryAt) {
 		return
 	}
 	ctx, cancel := context.WithTimeout(ctx, saveTimeout)
 	defer cancel()
 	savedAny := false
-	for e, r := range all {
+	for e, r := range pending {
 		// A broadcast that began without quorum is not in the catalog yet.
 		if ok, _ := hasSession(ctx, l.o.Reader, r.Session); !ok {
 			continue
@@ -188,7 +188,7 @@ func (l *problemLog) save(ctx context.Context) {
 		l.mu.Unlock()
 	}
 	l.retryAt = time.Now().Add(retryDelay)
-	if hasNew || savedAny {
+	if queuedAny || savedAny {
 		l.writeFile()
 	}
 }

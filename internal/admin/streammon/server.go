@@ -57,11 +57,12 @@ func (m *Monitor) chooseServer(all []nodes.Vertex, previous string) (server stri
 	for _, v := range all {
 		outside, known := m.o.Nodes.Outside(v.ID, m.o.Self)
 		connected := known && v.Connectivity != nil
-		switch isPublic := outside && connected; {
+		isPublic := outside && connected
+		isUnreachablePrevious := !connected && v.ID == previous
+		switch {
 		case isPublic && v.ID == previous:
 			return previous
-		// Take any public node. Keep the unreachable previous choice only if none was found.
-		case isPublic, !connected && v.ID == previous && server == "":
+		case isPublic, isUnreachablePrevious && server == "": // a public node later in the list replaces either
 			server = v.ID
 		}
 	}

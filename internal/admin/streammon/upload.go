@@ -22,8 +22,9 @@ const uploadTimeout = 2 * time.Second
 const (
 	// markInterval is how often the leader looks for partial replays.
 	markInterval = 10 * time.Second
-	// markedRecordings bounds that work. Only a recent recording can still be on its way.
-	markedRecordings = 500
+	// recentRecordings is how many of the newest recordings it checks, because only a recent one can
+	// still be on its way.
+	recentRecordings = 500
 )
 
 // replayUpload is the progress of a replay on its way to the public server.
@@ -106,23 +107,23 @@ func (m *Monitor) progressOf(ctx context.Context, session, server string, deadli
 }
 
 // totalPercent weights the progress of recordings by size, and counts unknown progress as none. It
-// returns nil if some are unfinished and the progress of all of those is unknown.
+// returns nil if some progress is unknown and all the other recordings are complete.
 func totalPercent(all []progress) *int {
-	var total, sum int64
-	var unknown, measured bool
+	var totalBytes, weightedPercent int64
+	var anyUnknown, anyKnownUnfinished bool
 	for _, p := range all {
-		total += p.bytes
+		totalBytes += p.bytes
 		if p.percent == nil {
-			unknown = true
+			anyUnknown = true
 			continue
 		}
-		sum += p.bytes * int64(*p.percent)
-		measured = measured || *p.percent < 100
+		weightedPercent += p.bytes * int64(*p.percent)
+		anyKnownUnfinished = anyKnownUnfinished || *p.percent < 100
 	}
-	if unknown && !measured {
+	if anyUnknown && !anyKnownUnfinished {
 		return nil
 	}
-	return new(int(sum / total))
+	return new(int(weightedPercent / totalBytes))
 }
 
 // Uploads counts this node's recordings that the public server does not have in full.
@@ -150,8 +151,10 @@ func (m *Monitor) Uploads(ctx context.Context) (n int) {
 			n++
 		}
 	}
-	if m.o.Lives.EndDelayed() { // the server may still need its last seconds, even without a replay
-		return max(n, 1) // so report at least one upload
+	// Viewers with a safety delay may still be watching a broadcast that has ended here. The server
+	// may need its last seconds even if it has no replay, so that counts as an upload.
+	if m.o.Lives.EndDelayed() {
+		return max(n, 1)
 	}
 	return n
 }
@@ -166,6 +169,7 @@ func (m *Monitor) IsPartial(ctx context.Context, v *catalog.Video) bool {
 // complete one, or whether the broadcast ended while its ingest node was lost.
 func (m *Monitor) isPartial(ctx context.Context, r catalog.Recording) bool {
 	replicas := m.o.Replicas
+	// Better reports whether a reachable node has a complete copy that this node lacks.
 	isAvailable := replicas.HasWhole(r.Session, m.o.Self, r.Bytes) || replicas.Better(r.Session)
 	if !isAvailable && replicas.IsShort(ctx, r.Session) {
 		return true
@@ -182,11 +186,11 @@ func (m *Monitor) MarkPartialReplays(ctx context.Context, leads, hasPeers func()
 			continue
 		}
 		// Without peers no new replay can be partial, so only those already marked are checked.
-		latest := 0
+		recentCount := 0
 		if hasPeers() {
-			latest = markedRecordings
+			recentCount = recentRecordings
 		}
-		if err := marks.Update(ctx, latest, func(r catalog.Recording) bool { return m.isPartial(ctx, r) }); err != nil {
+		if err := marks.Update(ctx, recentCount, func(r catalog.Recording) bool { return m.isPartial(ctx, r) }); err != nil {
 			m.o.Log.Debug("failed to mark partial replays", "error", err)
 		}
 	}

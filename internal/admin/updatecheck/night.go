@@ -14,14 +14,15 @@ import (
 const (
 	// The night is from nightStartHour until nightEndHour, in the setting's time zone.
 	nightStartHour, nightEndHour = 2, 5
-	// margin is the least time between an installation and a broadcast. It covers a failed trial and
-	// its rollback.
+	// margin is the least time between an installation and a broadcast. It leaves time for the
+	// new version to fail its trial run and be rolled back.
 	margin = 2 * time.Hour
 	// attemptInterval allows one download and one rollout each night.
 	attemptInterval = 12 * time.Hour
 )
 
-// noteActivity reports whether something is on the air, or has been too recently for an installation.
+// noteActivity updates lastBusy, and reports whether something is on the air, or has been too
+// recently for an installation.
 // It uses the monotonic clock, because a board's wall clock jumps when it finds a time server.
 func (s *Service) noteActivity() (isBusy bool) {
 	isStreaming := s.opts.Streaming()
@@ -36,8 +37,8 @@ func (s *Service) noteActivity() (isBusy bool) {
 // MayInstall reports whether this node may now install an update and reboot without being asked.
 func (s *Service) MayInstall(ctx context.Context) bool {
 	setting := s.consent(ctx)
-	now, isConfirmed := s.opts.Clock()
-	if setting == nil || setting.Mode != modeInstall || !isConfirmed || !s.opts.Upgraded() {
+	now, isClockConfirmed := s.opts.Clock()
+	if setting == nil || setting.Mode != modeInstall || !isClockConfirmed || !s.opts.Upgraded() {
 		return false
 	}
 	zone, err := recurrence.Zone(setting.TimeZone)
@@ -74,8 +75,8 @@ func (s *Service) install(ctx context.Context) error {
 	if slices.ContainsFunc(overview.Nodes, failedOn) || wasTriedTonight(overview.Plan) {
 		return nil
 	}
-	hasIt := func(n rollout.Node) bool { return n.System.Bundle != nil && n.System.Bundle.SHA256 == bundle.SHA256 }
-	if slices.ContainsFunc(overview.Nodes, hasIt) {
+	storesBundle := func(n rollout.Node) bool { return n.System.Bundle != nil && n.System.Bundle.SHA256 == bundle.SHA256 }
+	if slices.ContainsFunc(overview.Nodes, storesBundle) {
 		return s.opts.Rollouts.Start(ctx, rollout.Request{SHA256: bundle.SHA256, Automatic: true})
 	}
 	isReceiving := func(n rollout.Node) bool { return n.Transfer != nil && n.Transfer.Active }
