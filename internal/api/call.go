@@ -69,9 +69,9 @@ func (s *Server) serve(op *Operation, w http.ResponseWriter, r *http.Request, us
 	if c.Origin, err = s.Origin(r); err != nil {
 		return err
 	}
-	// A caller may be blocked, demoted or logged out while a change is in progress. readLogin
-	// records the state of the logins before authentication. requireAccess, below, then makes the
-	// request's writes fail if the caller's access has been reduced since.
+	// A caller may be blocked, demoted or logged out while a change is in progress. requireAccess,
+	// below, then makes the request's writes fail. To detect a logout of all users, it needs the
+	// signing key from before authentication, which readLogin reads.
 	login, err := c.readLogin()
 	if err != nil {
 		return err

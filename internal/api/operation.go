@@ -74,9 +74,9 @@ type Operation struct {
 	Images bool
 	// Cache is the Cache-Control value for anonymous callers. The default is no-cache.
 	Cache string
-	// Grant is set only if the operation saves a setting. It names the kind of grant under which
-	// the setting is revoked when someone loses access, and points to Setting.Grant or
-	// SiteSetting.Grant.
+	// Grant is set only if the operation saves a setting. A setting may give access, such as a link
+	// or a key, which must be revoked when someone loses their own. Grant names that kind of access,
+	// and points to Setting.Grant or SiteSetting.Grant.
 	Grant *string
 	// Setting is also set only if the operation saves a setting. A test checks that it is declared.
 	Setting *StoredSetting

@@ -296,7 +296,7 @@ func (d *decoder) integer(path string, in any, out reflect.Value, r *rule) {
 		return
 	}
 	if !inBounds(float64(n), r) {
-		d.invalid(path, "must be %s", describeBounds(r, "", ""))
+		d.invalid(path, "must be %s", describeBounds(r, noUnit, noUnit))
 		return
 	}
 	if !d.checkEnum(path, s, r) {
@@ -329,7 +329,7 @@ func (d *decoder) number(path string, in any, out reflect.Value, r *rule) {
 		return
 	}
 	if !inBounds(n, r) {
-		d.invalid(path, "must be %s", describeBounds(r, "", ""))
+		d.invalid(path, "must be %s", describeBounds(r, noUnit, noUnit))
 		return
 	}
 	out.SetFloat(n)
@@ -353,13 +353,16 @@ func inBounds(n float64, r *rule) bool {
 	return (r.min == nil || n >= *r.min) && (r.max == nil || n <= *r.max)
 }
 
+// noUnit is the singular and the plural for the bounds of a plain number.
+const noUnit = ""
+
 // describeBounds describes a rule's bounds, such as "3 to 120 characters", "at most 5 items" or
 // "from 0 to 100".
 func describeBounds(r *rule, singular, plural string) string {
 	text := func(n float64) string { return strconv.FormatFloat(n, 'f', -1, 64) }
 	unit := func(n float64) string {
 		switch {
-		case plural == "":
+		case plural == noUnit:
 			return ""
 		case n == 1:
 			return " " + singular
@@ -371,7 +374,7 @@ func describeBounds(r *rule, singular, plural string) string {
 		return "at most " + text(*r.max) + unit(*r.max)
 	case r.max == nil:
 		return "at least " + text(*r.min) + unit(*r.min)
-	case plural == "":
+	case plural == noUnit:
 		return "from " + text(*r.min) + " to " + text(*r.max)
 	}
 	return text(*r.min) + " to " + text(*r.max) + unit(*r.max)

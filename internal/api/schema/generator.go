@@ -108,9 +108,9 @@ func nullable(s Object) Object {
 		s["type"] = []any{name, "null"}
 		return s
 	}
-	// These schemas accept null already. An empty schema accepts any value. A schema with anyOf can
-	// only come from the last line of this function, which includes null.
-	if len(s) == 0 || s["anyOf"] != nil {
+	acceptsAnything := len(s) == 0
+	isNullableAlready := s["anyOf"] != nil // only the last line of this function adds anyOf
+	if acceptsAnything || isNullableAlready {
 		return s
 	}
 	if _, ok := s["type"]; ok { // a list of types is left as it is
@@ -127,10 +127,9 @@ func (g *Generator) reference(t reflect.Type, isRequest bool) Object {
 		if e.typ != t {
 			panic(fmt.Sprintf("schema: %s and %s have the same name", e.typ, t))
 		}
-		// Reuse the entry if it was generated for the same direction (request or response). Also
-		// reuse it if its schema is still being generated, which happens for a type that contains
-		// itself.
-		if e.isRequest == isRequest || e.schema == nil { // nil inside a recursive type
+		isSameDirection := e.isRequest == isRequest
+		isBeingGenerated := e.schema == nil // the type contains itself
+		if isSameDirection || isBeingGenerated {
 			return ref
 		}
 		// The type is used in both a request and a response, so both uses must have the same
