@@ -54,10 +54,11 @@ func (n *features) mountAPI(index searchIndex) (*rest.API, error) {
 	if !n.agent.Standalone() {
 		// A node is at a venue if this node is outside that node's private network.
 		o.AtVenue = func(node string) bool {
-			outside, _ := n.statusBoard.Outside(n.agent.ID(), node)
-			return outside
+			isSelfOutside, _ := n.statusBoard.Outside(n.agent.ID(), node)
+			return isSelfOutside
 		}
 		o.Cluster = admin.API{Service: n.admin()}
+		// A player must not move to a node whose viewers a safety delay puts ahead or behind.
 		o.Servers = &clusterapi.Balancer{Board: n.statusBoard, Holders: n.replicas.VideoHolders, Excluded: n.delays.Separates}
 	}
 	if n.firstBoot != nil {

@@ -101,7 +101,8 @@ func onStop(name string, f func()) actor {
 	})
 }
 
-// onSlowStop is like onStop, but reports no error if f takes longer than the group's timeout.
+// onSlowStop is like onStop, but f may take longer than the group's timeout. It runs in the actor's
+// stop function, for which the group waits without a limit.
 func onSlowStop(name string, f func()) actor {
 	stopped := make(chan struct{})
 	return actor{name, func() error { <-stopped; return nil }, func(context.Context) error {

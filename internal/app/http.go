@@ -83,6 +83,7 @@ func (n *core) listenHTTPS(ctx context.Context, cfg *config.Config, s httpSocket
 	}
 	secure.EvictIdle(idleLimit)
 	s.plain.SetLimits(limit, idleLimit)
+	// The router may still forward this port, so refuse Internet clients until they are allowed.
 	internet.Shield(cfg, secure)
 	s.secure.Bind(secure)
 	return nil
@@ -104,7 +105,7 @@ func (n *outputs) serveHTTP() *httpd.Server {
 	listeners := n.http
 	if listeners.quic != nil {
 		n.serve(untilCanceled("http3 socket", listeners.quic.Run))
-	} else if listeners.h3 != nil {
+	} else if listeners.h3 != nil { // HTTP/3 shares the cluster's socket
 		n.addrs.Set("http3", n.agent.Addr())
 	}
 	server := httpd.New(httpd.Options{

@@ -69,9 +69,8 @@ func (n *Node) addClusterActors(g *group) {
 	if !n.agent.Standalone() {
 		forwarded := forward.NewServer(classifyReplays(n.handler()), n.log)
 		// Without quorum, the nodes at a venue queue their changes, such as making a video private.
-		// This node checks access to forwarded requests itself, but learns of another node's queued
-		// changes only once they are committed. So Gated serves a node outside the venue only after
-		// the queue has been committed.
+		// Nodes outside the venue do not know of those changes, so Gated serves their requests only
+		// after the queue has been committed.
 		n.agent.Handle(forward.Service, n.queue.Gated(n.uplink.Handler(forwarded.Handle)))
 		g.add(untilCanceled("forwarded requests", forwarded.Serve))
 		g.add(onStop("stream relay", n.relay.Close))
@@ -130,10 +129,12 @@ func (n *Node) addApplianceActors(g *group) {
 		g.add(untilCanceled("updates", n.updates.Run))
 	}
 	if n.updateTrial != nil {
+		// After an update, the new version is on trial, and is rolled back unless it becomes healthy.
 		// Probe through the node's own listener, so that a version that cannot serve HTTP fails.
 		// Ignore the certificate check, because a rollback would not fix DNS or Internet access.
 		healthy := func(ctx context.Context) error {
-			return obs.ProbeReady(ctx, *n.Addr("http").(*net.TCPAddr), certificatesCheck)
+			ignoredCheck := certificatesCheck
+			return obs.ProbeReady(ctx, *n.Addr("http").(*net.TCPAddr), ignoredCheck)
 		}
 		g.add(task("update trial", func(ctx context.Context) { n.updateTrial.Run(ctx, healthy, n.agent.MigrateIfAlone) }))
 	}

@@ -27,7 +27,9 @@ import (
 	"shoal/relay/edge"
 )
 
-// services holds the parts outside the live media path.
+// services is the step of building a node that follows streams. It holds the parts outside the live
+// media path. Parts of different steps reach each other through n.later, whose references are set
+// with Bind.
 type services struct {
 	*streams
 	edgeCache  *edge.Cache // shared by edge mode and mirrored videos
@@ -104,13 +106,13 @@ func (n *streams) newStatusBoard() *nodes.Board {
 		Traffic:       func() (ingest, sentBytes int64) { return n.later.lives.Get().IngestBitRate(), n.capacity.Sent.Load() },
 		Held:          func() []nodes.HeldStream { return n.later.outputs.Get().held.List() },
 		RemoteViewers: func() []nodes.RemoteViewerCount { return n.later.services.Get().federation.RemoteViewers() },
-		Bandwidth: func() (uplink, ingest int64) {
+		Bandwidth: func() (uplinkBudget, peakIngest int64) {
 			for _, s := range n.hub.Streams() {
 				if info := s.Info(); !info.Ended && n.later.lives.Get().IsLocal(s.ID()) {
-					ingest += int64(info.Rates[media.Main].Peak)
+					peakIngest += int64(info.Rates[media.Main].Peak)
 				}
 			}
-			return n.capacity.Status().UplinkBudget, ingest
+			return n.capacity.Status().UplinkBudget, peakIngest
 		},
 	}
 	if addr := n.addrPort("http").Addr().Unmap(); !addr.IsUnspecified() {

@@ -349,6 +349,7 @@ func (n *streams) replaySaved(video string) {
 
 // newRelay returns the relay that pulls streams from other nodes.
 func (n *streams) newRelay() *peer.Relay {
+	// A stream's owner is the node that ingests it.
 	// shadows holds each stream's standby node. The Owners callback rebuilds the map, and the
 	// Shadow callback reads it. The router calls both under its own lock, so the map needs none.
 	var shadows map[media.LiveID]string
