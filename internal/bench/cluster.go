@@ -79,6 +79,9 @@ func (c *testCluster) add(ctx context.Context, s nodeSpec, role string) error {
 	return c.join(ctx, n, role)
 }
 
+// withoutChecksum requests a node's status without the slow checksum of its state.
+const withoutChecksum = false
+
 // control returns a client for the node's control socket.
 func (n *node) control() *control.Client { return control.Dial(n.data) }
 
@@ -101,7 +104,7 @@ func (c *testCluster) join(ctx context.Context, n *node, role string) error {
 // promote two nodes together. promoteAll therefore polls the status until every node votes.
 func (c *testCluster) promoteAll(ctx context.Context) error {
 	return await(ctx, time.Minute, "all nodes are voters", func(ctx context.Context) error {
-		s, err := c.nodes[0].control().Status(ctx, false)
+		s, err := c.nodes[0].control().Status(ctx, withoutChecksum)
 		if err != nil {
 			return err
 		}
@@ -139,7 +142,7 @@ func await(ctx context.Context, limit time.Duration, condition string, check fun
 func (c *testCluster) leader(ctx context.Context) (index int, err error) {
 	err = await(ctx, time.Minute, "a leader is elected", func(ctx context.Context) error {
 		for i, n := range c.nodes {
-			if s, err := n.control().Status(ctx, false); err == nil && s.Leader == s.Node {
+			if s, err := n.control().Status(ctx, withoutChecksum); err == nil && s.Leader == s.Node {
 				index = i
 				return nil
 			}
@@ -155,10 +158,10 @@ func (c *testCluster) awaitSameState(ctx context.Context) error {
 		var statuses []control.Status
 		// The first pass compares only the applied log indexes. The second also requests a
 		// checksum, which is slow because each node reads its whole state.
-		for _, hash := range []bool{false, true} {
+		for _, withChecksum := range []bool{false, true} {
 			statuses = statuses[:0]
 			for _, n := range c.nodes {
-				s, err := n.control().Status(ctx, hash)
+				s, err := n.control().Status(ctx, withChecksum)
 				if err != nil {
 					return err
 				}
@@ -207,13 +210,13 @@ func (c *client) rename(ctx context.Context, name string) error {
 
 // term returns the Raft term, which counts elections. A busy machine can cause spurious elections.
 func (c *testCluster) term(ctx context.Context) (int64, error) {
-	s, err := c.nodes[0].control().Status(ctx, false)
+	s, err := c.nodes[0].control().Status(ctx, withoutChecksum)
 	return int64(s.Term), err
 }
 
 // wipe stops a node, deletes its directory and removes it from the cluster.
 func (c *testCluster) wipe(ctx context.Context, i int) error {
-	s, err := c.nodes[i].control().Status(ctx, false)
+	s, err := c.nodes[i].control().Status(ctx, withoutChecksum)
 	if err != nil {
 		return err
 	}

@@ -39,12 +39,10 @@ func (c comparison) ratios() []float64 {
 // verdict returns "ok", "regression" or "inconclusive". It reports a regression only if every round
 // agrees on the direction, because other load on the machine can distort single rounds.
 func (c comparison) verdict() string {
-	// The ratios are sorted, so ratios[0] > 1 means that the current binary was worse in every
-	// round.
 	switch ratios := c.ratios(); {
 	case median(ratios) <= maxRatio:
 		return "ok"
-	case ratios[0] > 1 && len(ratios) >= minRounds:
+	case ratios[0] > 1 && len(ratios) >= minRounds: // even the best round was worse
 		return "regression"
 	}
 	return "inconclusive"
@@ -58,6 +56,7 @@ func (b *bench) compare(ctx context.Context, out io.Writer) error {
 	if baseline.bin, err = b.baselineBinary(ctx); err != nil {
 		return err
 	}
+	// In these arrays and in figures, index 0 is the baseline and index 1 is the current binary.
 	sides, names := [2]*bench{&baseline, b}, [2]string{"baseline", "current"}
 	var rows []comparison
 	for round := range b.opt.rounds {

@@ -20,6 +20,8 @@ const (
 	edgeStream  = "/static/streaming-playlists/hls/stream/"
 	edgeSegment = 2 * time.Second
 
+	// edgeOriginConf takes the origin's listen address, its directory, its access log and further
+	// directives.
 	edgeOriginConf = `log_format sizes '$uri $body_bytes_sent';
 server { listen %s; root %s; access_log %s sizes;
 %s
@@ -41,7 +43,8 @@ server {
 }`
 )
 
-// edge serves ffmpeg's live HLS output through three nodes, and then through nginx's proxy cache.
+// edge measures edge mode, in which nodes cache the HLS stream of another server (the origin). It
+// serves ffmpeg's live output through three nodes, and then through nginx's proxy cache.
 func (b *bench) edge(ctx context.Context) error {
 	root, log := filepath.Join(b.dir, "origin"), filepath.Join(b.dir, "origin.log")
 	stop, err := b.writeHLS(ctx, filepath.Join(root, edgeStream))
@@ -106,8 +109,8 @@ func (b *bench) compareEdges(ctx context.Context, c *testCluster, origin, root, 
 func (b *bench) reportEdge(r edgeComparison) error {
 	shoal, nginx, idle := r.shoal, r.nginx, r.idle
 	// Subtract the CPU time that the nodes would have used without any viewers.
-	marginal := shoal
-	marginal.CPU -= time.Duration(idle.Cores() * float64(shoal.Wall))
+	viewersOnly := shoal
+	viewersOnly.CPU -= time.Duration(idle.Cores() * float64(shoal.Wall))
 	// A figure's fields are its section, name, value, unit, upper limit (0 for none) and note.
 	return b.report.add(
 		figure{
@@ -118,7 +121,7 @@ func (b *bench) reportEdge(r edgeComparison) error {
 		figure{"edge", "CPU per GB, nginx proxy cache", nginx.perGB(), "s", 0, nginx.String()},
 		figure{"edge", "ratio of nodes to nginx", shoal.perGB() / nginx.perGB(), "times", 1.5, "same stream and viewers, one run"},
 		figure{
-			"edge", "the same without the nodes' idle CPU", marginal.perGB() / nginx.perGB(), "times", 0,
+			"edge", "the same without the nodes' idle CPU", viewersOnly.perGB() / nginx.perGB(), "times", 0,
 			fmt.Sprintf("three idle nodes use %.1f %% of a core", 100*idle.Cores()),
 		})
 }

@@ -22,9 +22,9 @@ import (
 const (
 	// videosPerHost is the number of videos per remote instance. A node keeps up to 10,000.
 	videosPerHost = 5000
-	// verifyActivities is the number of activities sent to the node, and senderCount is how many
+	// activityCount is the number of activities sent to the node, and senderCount is how many
 	// are sent concurrently.
-	verifyActivities, senderCount = 2000, 8
+	activityCount, senderCount = 2000, 8
 	// deliveryTimeout is the timeout for delivering everything to all followers.
 	deliveryTimeout = 15 * time.Minute
 )
@@ -37,13 +37,15 @@ func (b *bench) fediverse(ctx context.Context) error {
 	}
 	defer p.stop()
 	s := nodeSpec{
-		streamCount: 1 + repetitions, // one for measureDelivery, and the rest for notifyLatency
+		streamCount: 1 + repetitions, // one for measureDelivery, and the rest for measureNotification
 		prepare:     func(data string) error { return withState(ctx, data, b.storeRemoteVideos, catalog.Register) },
-		args:        []string{"--public-url", "https://" + publicHost, "--federation.private", "127.0.0.0/8", "--federation.roots", p.cert},
+		args: []string{
+			"--public-url", "https://" + publicHost, "--federation.private", "127.0.0.0/8", "--federation.roots", p.certFile,
+		},
 	}
 	return b.withNode(ctx, s, func(n *node) error {
 		steps := []func(context.Context, *node, *peers) error{
-			b.measureRemoteSearch, b.notifyLatency, b.measureVerification, b.measureDelivery,
+			b.measureRemoteSearch, b.measureNotification, b.measureVerification, b.measureDelivery,
 		}
 		for _, step := range steps {
 			if err := step(ctx, n, p); err != nil {
@@ -145,8 +147,9 @@ func (b *bench) measureRemoteSearch(ctx context.Context, n *node, _ *peers) erro
 		figure{"fediverse", "RssAnon", anon, "MB", 120, note + ", after the searches"})
 }
 
-// notifyLatency measures how soon a follower is notified that a stream has started or ended.
-func (b *bench) notifyLatency(ctx context.Context, n *node, p *peers) error {
+// measureNotification measures how soon a follower is notified that a stream has started or ended.
+func (b *bench) measureNotification(ctx context.Context, n *node, p *peers) error {
+	// A peer is a simulated remote instance, and follow takes a range of their indexes.
 	// Only the first peer follows for now. It gets one Update when a stream starts, and a second
 	// when the stream ends. The first stream is left for measureDelivery.
 	if err := p.follow(ctx, n, 0, 1); err != nil {
@@ -176,7 +179,7 @@ func (b *bench) notifyLatency(ctx context.Context, n *node, p *peers) error {
 	if len(starts) == 0 || len(ends) == 0 {
 		return fmt.Errorf("the follower received %d starts and %d ends", len(starts), len(ends))
 	}
-	median := func(change string, delays []float64, target float64) figure {
+	medianFigure := func(change string, delays []float64, target float64) figure {
 		return figure{
 			"fediverse", "stream " + change + " to Update received by a follower, median", quantile(delays, 0.5), "ms", target,
 			fmt.Sprintf("%d changes, max %s ms", len(delays), formatNumber(slices.Max(delays))),
@@ -184,17 +187,17 @@ func (b *bench) notifyLatency(ctx context.Context, n *node, p *peers) error {
 	}
 	// The target for a start is as high as 10 s, because the node announces a stream only once
 	// four segments of 2 s are listed.
-	return b.report.add(median("start", starts, 10_000), median("end", ends, 1000))
+	return b.report.add(medianFigure("start", starts, 10_000), medianFigure("end", ends, 1000))
 }
 
 // measureVerification measures the CPU cost of receiving signed activities.
 func (b *bench) measureVerification(ctx context.Context, n *node, p *peers) error {
 	// Following also makes the node cache the peers' public keys.
-	// The first peer has been following since notifyLatency, so start with the second.
+	// The first peer has been following since measureNotification, so start with the second.
 	if err := p.follow(ctx, n, 1, len(p.hosts)); err != nil {
 		return err
 	}
-	requests := make([]*http.Request, verifyActivities)
+	requests := make([]*http.Request, activityCount)
 	for i := range requests {
 		builder, err := p.builder(i % len(p.hosts))
 		if err != nil {
@@ -217,9 +220,9 @@ func (b *bench) measureVerification(ctx context.Context, n *node, p *peers) erro
 		return err
 	}
 	return b.report.add(figure{
-		"fediverse", "CPU per 1,000 verified activities", u.CPU.Seconds() / verifyActivities * 1000, "s", 5,
+		"fediverse", "CPU per 1,000 verified activities", u.CPU.Seconds() / activityCount * 1000, "s", 5,
 		fmt.Sprintf("%d instances; %.0f per second, node %.0f %% of a core",
-			len(p.hosts), verifyActivities/u.Wall.Seconds(), 100*u.Cores()),
+			len(p.hosts), activityCount/u.Wall.Seconds(), 100*u.Cores()),
 	})
 }
 

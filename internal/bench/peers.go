@@ -27,10 +27,10 @@ const publicHost = "shoal.test"
 // peers simulates remote instances. Each has its own loopback address, an actor and an inbox that
 // accepts everything.
 type peers struct {
-	hosts []string // host:port
-	cert  string   // PEM file, for the node
-	key   *rsa.PrivateKey
-	pem   string
+	hosts        []string        // host:port
+	certFile     string          // path of the TLS certificate, which the node must trust
+	key          *rsa.PrivateKey // signs the requests of all peers
+	publicKeyPEM string
 
 	server  *http.Server
 	serving sync.WaitGroup
@@ -48,12 +48,12 @@ type update struct {
 
 // newPeers starts count peers.
 func newPeers(dir string, count int) (*peers, error) {
-	p := &peers{cert: filepath.Join(dir, "peers.pem"), deliveries: map[string]int{}, updates: map[string]update{}}
+	p := &peers{certFile: filepath.Join(dir, "peers.pem"), deliveries: map[string]int{}, updates: map[string]update{}}
 	var err error
 	if p.key, err = rsa.GenerateKey(rand.Reader, 2048); err != nil {
 		return nil, err
 	}
-	if p.pem, err = httpsig.MarshalPublicKey(&p.key.PublicKey); err != nil {
+	if p.publicKeyPEM, err = httpsig.MarshalPublicKey(&p.key.PublicKey); err != nil {
 		return nil, err
 	}
 	var listeners []net.Listener
@@ -73,10 +73,10 @@ func newPeers(dir string, count int) (*peers, error) {
 		listeners, p.hosts = append(listeners, l), append(p.hosts, l.Addr().String())
 		ips = append(ips, l.Addr().(*net.TCPAddr).IP)
 	}
-	if _, err := writeCertificate(p.cert, ips...); err != nil {
+	if _, err := writeCertificate(p.certFile, ips...); err != nil {
 		return nil, err
 	}
-	cert, err := tls.LoadX509KeyPair(p.cert, p.cert)
+	cert, err := tls.LoadX509KeyPair(p.certFile, p.certFile)
 	if err != nil {
 		return nil, err
 	}
@@ -123,7 +123,7 @@ func (p *peers) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 		w.WriteHeader(http.StatusNoContent)
 		return
 	}
-	text, err := activitypub.Encode(activitypub.Builder{At: addresses}.Application(activitypub.ActorFacts{PublicKey: p.pem}))
+	text, err := activitypub.Encode(activitypub.Builder{At: addresses}.Application(activitypub.ActorFacts{PublicKey: p.publicKeyPEM}))
 	if err != nil {
 		http.Error(w, err.Error(), http.StatusInternalServerError)
 		return

@@ -27,12 +27,12 @@ const (
 	// fullRateViewers is how many viewers of the usual clip the load generator can handle. A larger
 	// audience gets a clip with a lower bit rate, so that the total stays the same.
 	fullRateViewers = 1000
-	// memoryViewers is the smallest audience to which the memory target applies. With fewer
-	// viewers, the node's own fluctuations dominate.
-	memoryViewers = 3000
-	// peerViewers is the largest audience for measuring MediaMTX, which saturates a core with only
-	// a few more viewers.
-	peerViewers = 150
+	// memoryTargetViewers is the smallest audience to which the memory target applies. With
+	// fewer viewers, the node's own fluctuations dominate.
+	memoryTargetViewers = 3000
+	// maxMediaMTXViewers is the largest audience for measuring MediaMTX, which saturates a core
+	// with only a few more viewers.
+	maxMediaMTXViewers = 150
 	// floorTarget limits what the viewers cost the node, relative to the floor. The floor is a
 	// minimal server that does nothing but write the same number of bytes to each viewer.
 	floorTarget = 1.9
@@ -50,10 +50,10 @@ type pushCase struct {
 }
 
 var pushCases = []pushCase{
-	{"http", "ws", "tcp", nil, []int{peerViewers, 1000, memoryViewers}},
-	{"https", "wss", "tls", nil, []int{peerViewers, 1000}},
+	{"http", "ws", "tcp", nil, []int{maxMediaMTXViewers, 1000, memoryTargetViewers}},
+	{"https", "wss", "tls", nil, []int{maxMediaMTXViewers, 1000}},
 	// This case runs without AES instructions, as on a Raspberry Pi 4.
-	{"https-no-aes", "wss", "tls", []string{"GODEBUG=cpu.aes=off"}, []int{peerViewers, 1000}},
+	{"https-no-aes", "wss", "tls", []string{"GODEBUG=cpu.aes=off"}, []int{maxMediaMTXViewers, 1000}},
 	{"webtransport", "https", "", nil, []int{100}},
 }
 
@@ -111,7 +111,7 @@ func (r *pushRun) measureCase(ctx context.Context, c pushCase) (err error) {
 	if err != nil {
 		return err
 	}
-	results := pushResults{delivered: 1}
+	results := pushResults{delivered: 1} // the rounds can only lower it
 	for range min(pushRounds, r.opt.rounds) {
 		if err := r.measureRound(ctx, c, peer, &results); err != nil {
 			return err
@@ -190,7 +190,7 @@ func (r *pushRun) reportCase(c pushCase, peer pushPeer, results *pushResults) er
 	// A target of 0 means none. The memory target applies only to large audiences on WebSockets,
 	// which are the cases that have a floor server.
 	memoryTarget := 0.0
-	if r.viewers >= memoryViewers && c.floor != "" {
+	if r.viewers >= memoryTargetViewers && c.floor != "" {
 		memoryTarget = 40 // KB per viewer
 	}
 	add("CPU of the node", results.cpu, "% of a core", 0, "; "+conditions)
@@ -231,7 +231,7 @@ func (r *pushRun) peer(ctx context.Context, c pushCase) (pushPeer, error) {
 			return s, err
 		}}, err
 	}
-	if r.viewers > peerViewers {
+	if r.viewers > maxMediaMTXViewers {
 		return pushPeer{}, nil
 	}
 	if _, err := exec.LookPath("mediamtx"); err != nil {
@@ -255,7 +255,8 @@ func (r *pushRun) peer(ctx context.Context, c pushCase) (pushPeer, error) {
 // delivered returns the fraction of the stream that the viewers received.
 func (r *pushRun) delivered(s *observation) float64 {
 	mediaBytes := s.counts.Bytes.Load() - s.counts.PlaylistBytes.Load()
-	return float64(mediaBytes) * 8 / 1e6 / s.server.Wall.Seconds() / float64(r.viewers) / bitRateMbit(r.clip)
+	mbitPerViewer := float64(mediaBytes) * 8 / 1e6 / s.server.Wall.Seconds() / float64(r.viewers) // per second
+	return mbitPerViewer / bitRateMbit(r.clip)
 }
 
 // measureNode measures a new node with the run's viewers. It also returns the node's idle usage,
@@ -320,7 +321,8 @@ func (r *pushRun) watchPush(ctx context.Context, n *node, url string) (*observat
 	group.Go(func() (err error) {
 		defer end()
 		for i := range r.viewers {
-			v := &viewer.Push{URL: url, TLS: r.client, ReadMarks: i%max(1, r.viewers/timingViewers) == 0, Counts: result.counts}
+			measuresLatency := i%max(1, r.viewers/timingViewers) == 0 // about timingViewers of them do
+			v := &viewer.Push{URL: url, TLS: r.client, ReadMarks: measuresLatency, Counts: result.counts}
 			group.Go(func() error { return v.Run(ctx) })
 			if err := sleep(ctx, time.Second/joinRate); err != nil {
 				return err
