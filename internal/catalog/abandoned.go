@@ -69,8 +69,8 @@ func (a abandonSession) Apply(tx *state.Tx) (any, error) {
 	if err != nil {
 		return nil, err
 	}
-	// Read the access version after the end, which may have raised it. If it differs when the node
-	// returns, a user has changed the privacy or the passwords.
+	// Video.Access is a counter that increases whenever the privacy or the passwords change. Read it
+	// after the end, which may have raised it, so that resume detects only a user's later changes.
 	if saved.Access, err = state.Value[int64](ctx, tx, "access version", `SELECT access FROM video WHERE uuid = ?`, s.Video); err != nil {
 		return nil, err
 	}
@@ -171,7 +171,7 @@ func (saved savedStream) resume(tx *state.Tx, session string) (bool, error) {
 	if err != nil {
 		return false, err
 	}
-	// Video.Access is a counter that increases whenever the privacy or the passwords change.
+	// A user has changed the privacy or the passwords since the end.
 	if v.Access != saved.Access {
 		return false, nil
 	}
@@ -221,10 +221,11 @@ func detachReplay(tx *state.Tx, v Video, s Session) error {
 	if err != nil {
 		return err
 	}
-	// The copy starts without an ID, alias, views or thumbnail. Its UUID is a hash of the
-	// session's, so that every node derives the same one. It is marked as version 4, because media
-	// is served only for such UUIDs.
-	v.ID, v.UUID, v.Alias, v.Views, v.Access, v.Poster = 0, uuid.NewHash(sha256.New(), uuid.Nil, []byte(s.UUID), 4).String(), "", 0, 0, 0
+	// The replay's UUID is a hash of the session's, so that every node derives the same one. It is
+	// marked as version 4, because media is served only for such UUIDs.
+	replayUUID := uuid.NewHash(sha256.New(), uuid.Nil, []byte(s.UUID), 4).String()
+	// From here on, v is the new video. It starts without an ID, alias, views or thumbnail.
+	v.ID, v.UUID, v.Alias, v.Views, v.Access, v.Poster = 0, replayUUID, "", 0, 0, 0
 	v.Name, v.Created = datedName(v.Name, s.Start), tx.Now()
 	if err := writeVideo(tx, &v); err != nil {
 		return err

@@ -66,6 +66,7 @@ type Cutoff struct {
 func (c Cutoff) FirstKept() uint64 { return c.firstKept }
 
 // AudienceStart returns the segment at which CloseEarlierPart last cut the latest broadcast, or 0.
+// The media before that segment was meant for another audience.
 func (c Cutoff) AudienceStart() uint64 { return c.audienceStart }
 
 // TalkStart returns the segment at which the crew last started or finished a talk, or 0.
@@ -117,6 +118,7 @@ func (c *Catalog) Cutoff(ctx context.Context, uuid string) (Cutoff, error) {
 		if err != nil {
 			return Cutoff{}, err
 		}
+		// Also restrict the talks whose speaker may have refused a recording.
 		cut, err = withDoubts(ctx, q, v.ID, cut)
 		if err != nil {
 			return Cutoff{}, err
@@ -151,7 +153,7 @@ func (c *Cutoff) withholdSegments(replays []replayStatus) {
 
 // withholdBroadcasts sets which of a stream's ended broadcasts are withheld.
 func (c *Cutoff) withholdBroadcasts(ctx context.Context, q state.Querier, v *Video, replays []replayStatus) error {
-	end, err := lastBroadcastEnd(ctx, q, v.ID)
+	end, err := lastBroadcastEnd(ctx, q, v.ID)     // the switch below handles err
 	accessChanged := v.Access != end.accessVersion // the privacy or passwords, since the last broadcast ended
 	isRunningAgain := v.IsLive && v.State == Published
 	lastReplayWithdrawn := len(replays) > 0 && replays[0].withdrawn()
@@ -160,7 +162,8 @@ func (c *Cutoff) withholdBroadcasts(ctx context.Context, q state.Querier, v *Vid
 		// The ends of broadcasts are not recorded until a rolling upgrade completes. Assume that
 		// any privacy change came after the broadcast ended, unless the stream has become its own
 		// replay.
-		c.withholdEnded = v.IsLive && v.Access > 0
+		accessEverChanged := v.Access > 0
+		c.withholdEnded = v.IsLive && accessEverChanged
 	case err != nil:
 		return err
 	case accessChanged || isRunningAgain || lastReplayWithdrawn:
@@ -200,19 +203,19 @@ func talksCutoff(ctx context.Context, q state.Querier, stream *Video) (c Cutoff,
 	}
 	// The query reads whether the current talk must not be recorded, and the segment (rewind_from)
 	// from which the stream's latest session allows media to be kept.
-	var first uint64
+	var firstKept uint64
 	var inUnrecordedTalk bool
 	row := q.QueryRowContext(ctx, `SELECT coalesce((SELECT unrecorded FROM talk_current WHERE video_id = ?1), 0),
 		coalesce((SELECT rewind_from FROM talk_session WHERE session = (
 			SELECT uuid FROM session WHERE id = (SELECT max(id) FROM session WHERE video_id = ?1))), 0)`, stream.ID)
-	err = row.Scan(&inUnrecordedTalk, &first)
+	err = row.Scan(&inUnrecordedTalk, &firstKept)
 	// Only the current talk (talk_current) decides whether nothing may be kept. The last session
 	// cannot tell: it may have ended in an unrecorded talk, and been followed by a broadcast that
 	// began without quorum.
 	if inUnrecordedTalk {
-		first = math.MaxUint64
+		firstKept = math.MaxUint64 // beyond every segment
 	}
-	c.firstKept, c.firstRecorded = first, first
+	c.firstKept, c.firstRecorded = firstKept, firstKept
 	return c, err
 }
 
@@ -331,7 +334,8 @@ func (e endSessionV2) Apply(tx *state.Tx) (any, error) {
 	if err != nil {
 		return replay, err
 	}
-	if !s.End.IsZero() {
+	hadAlreadyEnded := !s.End.IsZero() // s was read before this command's end was applied
+	if hadAlreadyEnded {
 		return replay, nil // a repeated command must not record a later access version
 	}
 	migrated, err := state.HasTable(ctx, tx, "broadcast_end")

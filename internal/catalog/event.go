@@ -91,7 +91,8 @@ type Event struct {
 	// fields.
 	Paused       bool
 	BreakMessage string
-	// LastBreak is the stored break, even if its broadcast is not open in the catalog.
+	// LastBreak is the stored break: the UUID of its broadcast, and its message. Unlike Paused and
+	// BreakMessage, it is set even if that broadcast is not open in the catalog.
 	LastBreak struct{ Session, Message string }
 
 	lastEnd time.Time // end time of the latest broadcast
@@ -320,7 +321,7 @@ func (u updateEvent) applySchedules(tx *state.Tx, v *Video) error {
 			return err
 		}
 	}
-	if v.Live == nil {
+	if v.Live == nil { // a remote stream
 		return nil
 	}
 	// If the stream is public, it has a row in the change log (news). A new sequence number there

@@ -6,8 +6,9 @@ import (
 	"shoal/cluster/state"
 )
 
-// Audience describes who can get the media of a video or of a session. A node that is cut off
-// records the audiences that it has chosen, and Enforce applies them to the cluster's state later.
+// Audience describes who can get the media of a video, or of a session (one recorded run of a
+// stream). A node that is cut off from its cluster records the audiences that its users have
+// chosen. Enforce later applies each one to the cluster's state, as an upper limit.
 // It is part of a Raft command, so neither its encoding nor its methods may change.
 type Audience struct {
 	// Video is empty for a session without a replay, and Session for a video without a recording.
@@ -107,7 +108,7 @@ func (a Audience) Equal(other Audience) bool { return !a.Exceeds(other) && !othe
 // does not count.
 func (a Audience) WiderThan(limit Audience) bool {
 	switch {
-	case a.Deleted || limit.Deleted:
+	case a.Deleted || limit.Deleted: // a deleted video admits nobody
 		return !a.Deleted
 	case a.Download && !limit.Download:
 		return true
@@ -136,7 +137,7 @@ func (a Audience) Enforce(tx *state.Tx) (changed bool, err error) {
 		return false, err
 	case current.Deleted:
 		return false, nil
-	case current.Video == "":
+	case current.Video == "": // the session has no replay yet
 		return a.enforceOnSession(tx, current)
 	case !current.Exceeds(a):
 		return false, nil
@@ -154,16 +155,17 @@ func (a Audience) Enforce(tx *state.Tx) (changed bool, err error) {
 	return true, a.enforceOnVideo(tx, current)
 }
 
-// enforceOnSession applies the limit a to a session that has no replay yet. If a is Deleted and the
-// session has ended, its media is marked for deletion. Unless the current audience is already
-// within a, the future replay is also withheld, which means that it will be private.
+// enforceOnSession applies the limit a to a session that has no replay yet. Except in the case that
+// changes nothing, it calls WithholdReplayTx, which makes the future replay private.
 func (a Audience) enforceOnSession(tx *state.Tx, current Audience) (changed bool, err error) {
-	current.Download = false // the replay's own limit covers this
+	current.Download = false // leave downloads out of the comparison; the replay has its own limit
 	switch {
 	case a.Deleted:
+		// Mark the media for deletion, provided that the session has ended.
 		_, err = tx.Exec(`INSERT OR IGNORE INTO deleted_recording SELECT uuid FROM session WHERE uuid = ? AND end_at <> 0`, a.Session)
 	case a.SaveReplay && !current.SaveReplay:
-		// Nobody has decided to delete what the node recorded, so it becomes a private replay.
+		// The cut-off node was saving a replay, but the cluster's session is not. Nobody has decided
+		// to delete that recording, so keep it.
 		_, err = tx.Exec(`UPDATE session SET save_replay = 1, error = '' WHERE uuid = ?`, a.Session)
 	case !current.Exceeds(a):
 		return false, nil
@@ -188,6 +190,7 @@ func (a Audience) enforceOnVideo(tx *state.Tx, current Audience) error {
 	if _, err := (updateVideoV2{update}).Apply(tx); err != nil {
 		return err
 	}
+	// Read the audience again, because the update may have narrowed the next replay too.
 	current, err := ReadAudience(context.Background(), tx, current.Video, "")
 	if err != nil {
 		return err
@@ -195,10 +198,11 @@ func (a Audience) enforceOnVideo(tx *state.Tx, current Audience) error {
 	if !current.replayExceeds(a) {
 		return nil
 	}
-	replay := Private // saving cannot be turned off during a broadcast
+	// If a allows no replay, make it private, because saving cannot be turned off during a broadcast.
+	replayPrivacy := Private
 	if a.SaveReplay {
-		replay = narrowTo(current.ReplayPrivacy, a.ReplayPrivacy)
+		replayPrivacy = narrowTo(current.ReplayPrivacy, a.ReplayPrivacy)
 	}
-	_, err = updateLive{UUID: current.Video, ReplayPrivacy: &replay}.Apply(tx)
+	_, err = updateLive{UUID: current.Video, ReplayPrivacy: &replayPrivacy}.Apply(tx)
 	return IgnoreNotFound(err) // the stream has become its replay
 }

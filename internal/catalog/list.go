@@ -230,6 +230,7 @@ func (l *lister) pageIDs() ([]int64, int, error) {
 			return nil, 0, err
 		}
 	}
+	// extra holds the conditions that classes cannot express, such as a search text or tags.
 	extra, hasExtra, err := l.buildConditions(*listScope)
 	if err != nil {
 		return nil, 0, err
@@ -248,7 +249,7 @@ func (l *lister) resolveScope() (listScope *scope, isOwner bool, err error) {
 		return l.channelScope()
 	}
 	if f.Account == "" && f.Channel == "" && f.OwnedBy == 0 {
-		return &scope{}, false, nil
+		return &scope{kind: tallyAll}, false, nil
 	}
 	if f.OrCrew != "" {
 		return l.crewScope()
@@ -260,6 +261,7 @@ func (l *lister) resolveScope() (listScope *scope, isOwner bool, err error) {
 // Account, Channel and OwnedBy. The scope is nil if there is none.
 func (l *lister) singleOwnerScope() (listScope *scope, isOwner bool, err error) {
 	f := &l.filter
+	// The query selects the scope's kind, its ID, and the ID of the user who owns it.
 	from, args := ` FROM account a`, []any{}
 	columns := `SELECT ?, a.id, COALESCE(a.user_id, 0)`
 	args = append(args, tallyAccount)
@@ -333,14 +335,14 @@ func (l *lister) channelScope() (listScope *scope, isOwner bool, err error) {
 
 // classes returns the scope's classes that match the filter and that the viewer may list.
 func (l *lister) classes(listScope scope, isOwner bool) ([]class, error) {
-	owners := listScope.channelIDs
-	if owners == nil {
-		owners = []int64{listScope.id}
+	scopeIDs := listScope.channelIDs
+	if scopeIDs == nil {
+		scopeIDs = []int64{listScope.id}
 	}
 	all, err := list(l.ctx, l.q, "video IDs", func(s scanner) (c class, err error) {
 		err = s.Scan(&c.id, &c.count)
 		return c, err
-	}, `SELECT class, SUM(n) FROM tally WHERE kind = ? AND of IN (`+sqlIntList(owners)+`) GROUP BY class ORDER BY class`, listScope.kind)
+	}, `SELECT class, SUM(n) FROM tally WHERE kind = ? AND of IN (`+sqlIntList(scopeIDs)+`) GROUP BY class ORDER BY class`, listScope.kind)
 	if err != nil {
 		return nil, err
 	}

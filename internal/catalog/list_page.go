@@ -44,17 +44,18 @@ func (l *lister) listClasses(listScope scope, classes []class) ([]int64, int, er
 			index, indexIsOrdered = l.sort.index, true
 		}
 	}
-	from := ` FROM video v INDEXED BY ` + index + ` WHERE v.class`
+	fromWhereClass := ` FROM video v INDEXED BY ` + index + ` WHERE v.class` // each query adds its comparison
 	limitClause := fmt.Sprintf(` LIMIT %d OFFSET %d`, limit, offset)
 	if !indexIsOrdered {
-		query := `SELECT v.id` + from + ` IN (` + sqlClassList(classes) + `)` + condition + l.order() + limitClause
+		query := `SELECT v.id` + fromWhereClass + ` IN (` + sqlClassList(classes) + `)` + condition + l.order() + limitClause
 		ids, err := list(l.ctx, l.q, "a list of videos", state.ScanColumn[int64], query)
 		return ids, total, err
 	}
 	// SQLite merges the ordered index scans of the classes, and stops at the end of the page.
+	// Each subquery selects the IDs and sort values (s) of one class.
 	subqueries := make([]string, len(classes))
 	for i, c := range classes {
-		subqueries[i] = fmt.Sprintf(`SELECT v.id AS id, %s AS s%s = %d%s`, l.sort.column+l.sort.collate, from, c.id, condition)
+		subqueries[i] = fmt.Sprintf(`SELECT v.id AS id, %s AS s%s = %d%s`, l.sort.column+l.sort.collate, fromWhereClass, c.id, condition)
 	}
 	var sortValue any
 	ids, err := list(l.ctx, l.q, "a list of videos", func(s scanner) (id int64, err error) {
@@ -120,19 +121,23 @@ func (l *lister) listMatching(listScope scope, classes []class, extra conditions
 	scopeCondition += l.notMutedCondition()
 	classColumn := `v.class`
 	if len(l.filter.UUIDs) > 0 {
-		classColumn = `+v.class` // otherwise SQLite scans every video of the classes, instead of looking up the UUIDs
+		// The unary plus keeps SQLite from scanning an index by class, so it looks up the UUIDs.
+		classColumn = `+v.class`
 	}
 	whereClause := ` WHERE ` + classColumn + ` IN (` + sqlClassList(classes) + `)` + scopeCondition + extra.where
 	onlyColumnConditions := extra.from == "" && l.filter.Search == "" && len(l.filter.UUIDs) == 0
 	if onlyColumnConditions && listScope.kind == tallyAll && l.sort.index != "" {
-		return l.listFiltered(classes, whereClause, extra.args)
+		return l.listByColumns(classes, whereClause, extra.args)
 	}
 	from := ` FROM ` + extra.from + `video v` + whereClause
 	order := l.order()
 	if extra.ranksByName && strings.TrimPrefix(l.filter.Sort, "-") == "match" {
+		// found is the search's subquery, and its column "named" is true if the name has all the words.
 		order = ` ORDER BY found.named DESC, v.published DESC, v.id DESC`
 	}
-	if extra.bounded { // with few matches, reading all IDs is cheaper than a window function
+	// bounded means that the search limits its matches. Reading all their IDs is then cheaper than
+	// counting them with a window function.
+	if extra.bounded {
 		all, err := list(l.ctx, l.q, "a list of videos", state.ScanColumn[int64], `SELECT v.id`+from+order, extra.args...)
 		return all[min(offset, len(all)):min(offset+limit, len(all))], len(all), err
 	}
@@ -153,11 +158,11 @@ func (l *lister) listMatching(listScope scope, classes []class, extra conditions
 	return nil, total, err
 }
 
-// listFiltered lists the videos that satisfy conditions on columns of the video table. Such
+// listByColumns lists the videos that satisfy conditions on columns of the video table. Such
 // conditions can match most videos, and counting them with a window function would sort every
 // match. A separate count query needs no sorting. If many videos match, scanning the sort key's
 // index then fills the page after a few rows.
-func (l *lister) listFiltered(classes []class, whereClause string, args []any) ([]int64, int, error) {
+func (l *lister) listByColumns(classes []class, whereClause string, args []any) ([]int64, int, error) {
 	limit, offset := Page{l.filter.Start, l.filter.Count}.limits()
 	total, err := queryOne(l.ctx, l.q, "the number of videos", state.ScanColumn[int], `SELECT count(*) FROM video v`+whereClause, args...)
 	if err != nil {

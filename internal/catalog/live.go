@@ -136,11 +136,12 @@ func (c *Catalog) CreateLive(ctx context.Context, n NewLive) (Video, error) {
 	if err != nil {
 		return Video{}, err
 	}
-	var video *updateVideo
+	// Original and Poster are not in createLive, so a further step sets them.
+	var videoUpdate *updateVideo
 	if n.Original != nil || n.Poster != nil {
-		video = &updateVideo{UUID: n.UUID, Poster: n.Poster}
+		videoUpdate = &updateVideo{UUID: n.UUID, Poster: n.Poster}
 		if n.Original != nil {
-			video.Original = new(state.Millis(*n.Original))
+			videoUpdate.Original = new(state.Millis(*n.Original))
 		}
 	}
 	create := createLive{
@@ -149,7 +150,7 @@ func (c *Catalog) CreateLive(ctx context.Context, n NewLive) (Video, error) {
 		Comments: n.Comments, Download: !n.NoDownload, Key: n.Key, Permanent: n.Permanent, SaveReplay: n.SaveReplay,
 		ReplayPrivacy: n.ReplayPrivacy, Latency: n.Latency, Takeover: n.Takeover,
 	}
-	return c.proposeCompound(ctx, createLiveV2{create, event, video})
+	return c.proposeCompound(ctx, createLiveV2{create, event, videoUpdate})
 }
 
 func (cmd createLive) Apply(tx *state.Tx) (any, error) {
@@ -350,7 +351,7 @@ func (u updateLive) Apply(tx *state.Tx) (any, error) {
 	setIfPresent(&l.Latency, u.Latency)
 	setIfPresent(&l.Takeover, u.Takeover)
 	if l.Permanent != v.Live.Permanent || l.SaveReplay != v.Live.SaveReplay {
-		if l.Declared {
+		if l.Declared { // the stream comes from a configuration file
 			return nil, ErrDeclared
 		}
 		running, err := isRunning(tx, v.ID)

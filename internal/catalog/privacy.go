@@ -60,18 +60,20 @@ func (v *Video) AllowsFrameCapture() bool { return !v.IsLive || v.Privacy == Pub
 // originally chose, even if the stream's privacy changes again later.
 func tightenReplay(v *Video, next Privacy) (updateLive, bool) {
 	l := v.Live
-	// Nothing is needed if v is no stream, if its replay inherits the stream's privacy anyway, if
-	// the change excludes no viewers, or if the replay is already within the new privacy.
-	if l == nil || !l.ReplayExplicit || !v.Privacy.MorePublicThan(next) || !l.ReplayPrivacy.MorePublicThan(next) {
+	replayHasOwnPrivacy := l != nil && l.ReplayExplicit // v is a stream, and its setting is not InheritPrivacy
+	needsTightening := replayHasOwnPrivacy &&
+		v.Privacy.MorePublicThan(next) && // the change excludes some viewers
+		l.ReplayPrivacy.MorePublicThan(next) // the replay would admit viewers that the stream excludes
+	if !needsTightening {
 		return updateLive{}, false
 	}
-	// A Public replay follows the stream from now on. If the replay and the stream each admit
-	// viewers that the other excludes, only Private is within both.
 	setting := next
 	switch {
-	case l.ReplayPrivacy == Public:
+	case l.ReplayPrivacy == Public: // the replay follows the stream from now on
 		setting = InheritPrivacy
 	case next.MorePublicThan(l.ReplayPrivacy):
+		// The replay and the stream each admit viewers that the other excludes, so only Private is
+		// within both.
 		setting = Private
 	}
 	return updateLive{UUID: v.UUID, ReplayPrivacy: &setting}, true

@@ -28,7 +28,8 @@ type provisionStreams struct {
 	Lives []declaredData `json:"lives"`
 }
 
-// declaredData is a Declared as encoded in the Raft log.
+// declaredData is a Declared as encoded in the Raft log. Alias is Declared.Name, and Name is
+// Declared.Title.
 type declaredData struct {
 	UUID       string `json:"uuid"`
 	Alias      string `json:"alias"`
@@ -172,7 +173,8 @@ func readDeclared(ctx context.Context, q state.Querier, node string, configured 
 // administrator's channel, or 0.
 func (s declaredState) matches(node string, d declaredData, adminChannel int64) bool {
 	mustMoveToAdmin := s.systemOwned && adminChannel != 0
-	return !s.isLive || s.declaredBy == node && s.declaredData == d && !mustMoveToAdmin
+	isAsConfigured := s.declaredBy == node && s.declaredData == d
+	return !s.isLive || isAsConfigured && !mustMoveToAdmin
 }
 
 // isProvisioned reports whether the streams already match a node's configuration.
@@ -226,12 +228,12 @@ func (p provisionStreams) Apply(tx *state.Tx) (any, error) {
 	if err != nil {
 		return nil, err
 	}
-	for _, cmd := range p.Lives {
-		s, ok := stored[cmd.UUID]
-		if ok && s.matches(p.Node, cmd, adminChannel) {
+	for _, d := range p.Lives {
+		s, exists := stored[d.UUID]
+		if exists && s.matches(p.Node, d, adminChannel) {
 			continue
 		}
-		taken, err := keyTaken(tx, cmd.Key, s.id)
+		taken, err := keyTaken(tx, d.Key, s.id)
 		if err != nil {
 			return nil, err
 		}
@@ -239,19 +241,19 @@ func (p provisionStreams) Apply(tx *state.Tx) (any, error) {
 			return nil, ErrKeyTaken
 		}
 		// Take the alias away from any other video that has it.
-		if _, err := tx.Exec(`UPDATE video SET alias = '' WHERE alias = ? AND alias <> '' AND uuid <> ?`, cmd.Alias, cmd.UUID); err != nil {
+		if _, err := tx.Exec(`UPDATE video SET alias = '' WHERE alias = ? AND alias <> '' AND uuid <> ?`, d.Alias, d.UUID); err != nil {
 			return nil, err
 		}
-		if !ok {
-			err = cmd.create(tx, adminChannel)
+		if !exists {
+			err = d.create(tx, adminChannel)
 		} else {
-			err = cmd.update(tx, s, adminChannel)
+			err = d.update(tx, s, adminChannel)
 		}
 		if err != nil {
 			return nil, err
 		}
 		if _, err := tx.Exec(`UPDATE live SET declared = ? WHERE video_id = (SELECT id FROM video WHERE uuid = ?)`,
-			p.Node, cmd.UUID); err != nil {
+			p.Node, d.UUID); err != nil {
 			return nil, err
 		}
 	}

@@ -9,12 +9,15 @@ import (
 
 // lifecycleTables is schema version 15, which records what must happen to media that no video uses.
 // Triggers write each decision in the transaction that makes it, so a crash cannot separate them.
-// Decisions never expire, because a disk can return after years. The table deleted_recording lists
-// the sessions whose media must be erased. Its first INSERT recognizes earlier deletions by their
-// error texts. A replay_privacy of 0 means that the replay inherits the stream's privacy.
-// untrackedErrors lists the error texts of sessions that were ended by a restore or a promotion. A
-// rollover ends one session of a broadcast and begins the next, and the column "exact" is 1 if the
-// earlier session's replay ends exactly there.
+// Decisions never expire, because a disk can return after years.
+//
+//   - deleted_recording lists the sessions whose media must be erased. Its first INSERT recognizes
+//     earlier deletions by their error texts.
+//   - In the trigger replay_pending, a replay_privacy of 0 means the stream's own privacy.
+//   - A session is "untracked" if a restore or a promotion ended it. untrackedErrors lists the error
+//     texts of such sessions.
+//   - session_continuation lists the rollovers. A rollover ends one session of a broadcast and begins
+//     the next. The column "exact" is 1 if the earlier session's replay ends exactly there.
 const lifecycleTables = `
 CREATE TABLE deleted_recording (session TEXT PRIMARY KEY) STRICT, WITHOUT ROWID;
 -- Earlier releases left a trace only of retention, and of deleting a replay that had rolled over.
@@ -143,6 +146,7 @@ func recordingStatus(ctx context.Context, q state.Querier, session string) (Reco
 		}
 		status.Untracked = outcome.Fault == FaultUntracked
 	}
+	// A deletion or an upload decides the state without the session, so err is tested after those.
 	s, err := sessionBy(ctx, q, `s.uuid = ?`, session)
 	switch {
 	case deleted:

@@ -130,6 +130,7 @@ func loadRemoteFields(ctx context.Context, q state.Querier, videos []Video) erro
 			idArgs = append(idArgs, videos[i].ID)
 		}
 	}
+	// The scan function fills in the videos directly, so the list itself is not needed.
 	_, err := list(ctx, q, "remote video URLs", func(s scanner) (none struct{}, err error) {
 		var id, fetched int64
 		var r Remote

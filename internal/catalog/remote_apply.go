@@ -16,11 +16,11 @@ func (p putRemote) Apply(tx *state.Tx) (any, error) {
 }
 
 func (p putRemoteV2) Apply(tx *state.Tx) (any, error) {
-	hasComments, err := state.HasTable(context.Background(), tx, "remark")
+	hasCommentTable, err := state.HasTable(context.Background(), tx, "remark")
 	if err != nil {
 		return nil, err
 	}
-	return putRemoteVideos(tx, p.Videos, remoteLimits{perHost: p.MaxPerHost, searched: p.MaxSearched, keepCommented: hasComments})
+	return putRemoteVideos(tx, p.Videos, remoteLimits{perHost: p.MaxPerHost, searched: p.MaxSearched, keepCommented: hasCommentTable})
 }
 
 // putRemoteVideos returns the URLs of the videos that it has skipped.
@@ -48,6 +48,7 @@ func (d remoteVideoData) put(tx *state.Tx, limits remoteLimits) (ok bool, err er
 	if err != nil && !isNotFound(err) {
 		return false, err
 	}
+	// stored.ID is 0 if no video has this URL.
 	if stored.ID != 0 && d.Updated < state.Millis(stored.Updated) {
 		return true, nil // a newer version is already stored
 	}
@@ -81,7 +82,8 @@ func (d remoteVideoData) put(tx *state.Tx, limits remoteLimits) (ok bool, err er
 	if err := d.markSearchOrigin(tx, v.ID, isNew); err != nil {
 		return false, err
 	}
-	// A new search result may exceed the limit. If it is evicted itself, it counts as skipped.
+	// d.Found means that the video is stored only because of a search. The number of such videos is
+	// limited. If this one is evicted to keep that limit, it counts as skipped.
 	if isNew && d.Found {
 		evicted, err := limits.evictSearched(tx)
 		return !slices.Contains(evicted, v.ID), err
@@ -126,7 +128,7 @@ func (d remoteVideoData) toVideo(id int64, now time.Time) Video {
 // writeRows stores a video with its account, channel, tags and files. It sets the IDs of the video,
 // the account and the channel in v.
 func (d remoteVideoData) writeRows(tx *state.Tx, v *Video) (err error) {
-	if v.Channel.Account.ID, err = d.Account.put(tx, 0); err != nil {
+	if v.Channel.Account.ID, err = d.Account.put(tx, noParentAccount); err != nil {
 		return err
 	}
 	if v.Channel.ID, err = d.Channel.put(tx, v.Channel.Account.ID); err != nil {
@@ -150,14 +152,17 @@ func (d remoteVideoData) writeRows(tx *state.Tx, v *Video) (err error) {
 	return writeFiles(tx, v.ID, d.Files)
 }
 
-// put inserts or updates an actor and returns its ID. If accountID is 0, the actor is an account.
-// Otherwise it is a channel of the account with that ID.
+// noParentAccount is the accountID argument for an actor that is an account itself.
+const noParentAccount = 0
+
+// put inserts or updates an actor and returns its ID. For a channel, accountID is the account that
+// owns it.
 func (a remoteActorData) put(tx *state.Tx, accountID int64) (id int64, err error) {
 	// The SQL condition tests whether the stored row already has these values. An account has no
 	// support text or parent, but its condition still uses ?3 and ?4, so that both queries take the
 	// same arguments.
 	table, unchangedSQL := "account", `display = ?1 AND description = ?2 AND ?3 = '' AND ?4 = 0`
-	if accountID != 0 {
+	if accountID != noParentAccount {
 		table, unchangedSQL = "channel", `display = ?1 AND description = ?2 AND support = ?3 AND account_id = ?4`
 	}
 	now := tx.Now().UnixMilli()
@@ -186,9 +191,9 @@ func (a remoteActorData) put(tx *state.Tx, accountID int64) (id int64, err error
 	return id, err
 }
 
-// insert adds the row of an account or, if accountID is not 0, of a channel.
+// insert adds the row of an account or a channel.
 func (a remoteActorData) insert(tx *state.Tx, id, accountID, nowMillis int64) error {
-	if accountID == 0 {
+	if accountID == noParentAccount {
 		_, err := tx.Exec(`INSERT INTO account (id, name, display, description, user_id, created, updated)
 				VALUES (?, ?, ?, ?, NULL, ?, ?)`,
 			id, a.Name, a.Display, a.Description, nowMillis, nowMillis)
@@ -200,9 +205,9 @@ func (a remoteActorData) insert(tx *state.Tx, id, accountID, nowMillis int64) er
 	return err
 }
 
-// update changes the row of an account or, if accountID is not 0, of a channel.
+// update changes the row of an account or a channel.
 func (a remoteActorData) update(tx *state.Tx, id, accountID, nowMillis int64) error {
-	if accountID == 0 {
+	if accountID == noParentAccount {
 		_, err := tx.Exec(`UPDATE account SET display = ?, description = ?, updated = ? WHERE id = ?`,
 			a.Display, a.Description, nowMillis, id)
 		return err

@@ -46,8 +46,8 @@ func RegisterReopen(reg *state.Registry) {
 // endedStream is a one-time stream that can continue.
 type endedStream struct {
 	video Video
-	last  Session
-	saved savedStream // only if video is a replay
+	last  Session     // its latest broadcast
+	saved savedStream // its former key, privacy and settings; set only if video has become a replay
 }
 
 // readEndedStream reads a one-time stream that ended within reopenWindow. It returns
@@ -157,7 +157,7 @@ func (cmd reopenStream) Apply(tx *state.Tx) (any, error) {
 // restore turns the replay back into its stream. If the replay's audience was changed after the end,
 // neither the stream nor its next replay gets a wider one, and a replaced password stays invalid.
 func (e *endedStream) restore(tx *state.Tx) error {
-	v, limit := &e.video, e.video.Privacy      // the limit is the replay's current privacy
+	v, replayPrivacyNow := &e.video, e.video.Privacy
 	taken, err := keyTaken(tx, e.saved.Key, 0) // 0 exempts no stream from the check
 	if err != nil {
 		return err
@@ -173,17 +173,18 @@ func (e *endedStream) restore(tx *state.Tx) error {
 		return err
 	}
 	// The replay's privacy limits the stream's only if a user has changed it since the end.
-	// accessChanged does not prove that, because a trim raises the version too. The privacy must
-	// therefore also differ from the one that the session had planned for its replay.
-	privacyChanged := accessChanged && limit != e.last.ReplayPrivacy
+	// accessChanged alone does not prove that, because trimming the replay raises the version too.
+	differsFromPlanned := replayPrivacyNow != e.last.ReplayPrivacy
+	privacyChanged := accessChanged && differsFromPlanned
 	if privacyChanged {
-		e.limitPrivacy(limit)
+		e.limitPrivacy(replayPrivacyNow)
 	}
 	if accessChanged {
 		if err := e.inheritPasswords(tx); err != nil {
 			return err
 		}
 	}
+	// Move the recording to a new video, and make v a stream again.
 	if err := detachReplay(tx, *v, e.last); err != nil {
 		return err
 	}
@@ -191,7 +192,7 @@ func (e *endedStream) restore(tx *state.Tx) error {
 		return err
 	}
 	if privacyChanged {
-		if err := e.limitNextReplay(tx, limit); err != nil {
+		if err := e.limitNextReplay(tx, replayPrivacyNow); err != nil {
 			return err
 		}
 	}

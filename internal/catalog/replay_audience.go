@@ -114,16 +114,14 @@ func readPendingReplay(ctx context.Context, q state.Querier, session string) (pe
 	return p, state.RowError(err, "a pending replay", ErrNotFound)
 }
 
-// isOutdated reports whether the owner has restricted the stream or its replays since the end. That
-// is so if the planned privacy is more public than the current setting for replays. It is also so
-// if the stream's privacy or passwords have changed, and the planned replay either relied on those
-// passwords or is more public than the stream now is.
+// isOutdated reports whether the owner has restricted the stream or its replays since the end.
 func (p pendingReplay) isOutdated(stream *Video) bool {
 	if stream.Live != nil && p.privacy.MorePublicThan(stream.Live.ReplayPrivacy) {
-		return true
+		return true // the setting for replays is stricter now
 	}
-	accessChanged := p.access != stream.Access
-	return accessChanged && (p.privacy == PasswordProtected || p.privacy.MorePublicThan(stream.Privacy))
+	accessChanged := p.access != stream.Access // the stream's privacy or passwords have changed
+	usesStreamPasswords := p.privacy == PasswordProtected
+	return accessChanged && (usesStreamPasswords || p.privacy.MorePublicThan(stream.Privacy))
 }
 
 // replayPasswords returns the password hashes for a copy of the video with the ID source, if the

@@ -134,28 +134,30 @@ func (l *lister) matchWords(extra *conditions, text string, isFolded bool) (word
 
 // searchAllFields adds the subquery that finds an FTS5 expression in names, tags and descriptions.
 func (l *lister) searchAllFields(extra *conditions, listScope scope, words string) {
-	ownerFilter := ""
+	// In FTS5, "column : word" matches the word in that column only.
+	localityFilter := ""
 	switch {
 	case l.filter.Locality == RemoteOnly || l.filter.Host != "":
-		ownerFilter = ` AND whose : others`
+		localityFilter = ` AND whose : others`
 	case l.filter.Locality == LocalOnly:
-		ownerFilter = ` AND whose : ours`
+		localityFilter = ` AND whose : ours`
 	}
 	newestLimit := ""
-	if listScope.kind == tallyAll {
+	if listScope.kind == tallyAll { // the list is not limited to an account or channel
 		newestLimit = fmt.Sprintf(` ORDER BY rowid DESC LIMIT %d`, maxSearchMatches)
 		extra.bounded = true
 	}
 	const find = `FROM video_text WHERE video_text MATCH ?`
-	anyField := `{name tags description} : (` + words + `)` + ownerFilter
+	anyField := `{name tags description} : (` + words + `)` + localityFilter
 	if strings.TrimPrefix(l.filter.Sort, "-") != "match" {
 		extra.addSubquery(`SELECT rowid AS id `+find+newestLimit, anyField)
 		return
 	}
 	// The order is by relevance. The column "named" says whether the name alone has all the words.
+	// A nested search of only the names computes it, and takes the first argument.
 	extra.ranksByName = true
 	query := `SELECT rowid AS id, rowid IN (SELECT rowid ` + find + newestLimit + `) AS named ` + find + newestLimit
-	extra.addSubquery(query, `name : (`+words+`)`+ownerFilter, anyField)
+	extra.addSubquery(query, `name : (`+words+`)`+localityFilter, anyField)
 }
 
 // isSpacelessScript reports whether r belongs to a script that has no spaces between words.

@@ -10,6 +10,8 @@ import (
 	"shoal/internal/media"
 )
 
+// A session is the catalog's record of a broadcast. It is open until the broadcast ends.
+
 // NewSession describes a broadcast that is starting.
 type NewSession struct {
 	UUID     string // generated if empty
@@ -163,8 +165,8 @@ func (endSession) Kind() string { return "catalog.session.end/1" }
 // stream moves to LiveEnded, unless e.Empty is set. A permanent stream returns to WaitingForLive,
 // and its replay is a new video.
 //
-// A session that has already ended is left unchanged, except that a reason that another node had to
-// guess is corrected. EndSession returns ErrNotFound for an unknown session.
+// A session that has already ended is left unchanged, with one exception: if another node had to
+// guess why it ended, that guess is corrected. EndSession returns ErrNotFound for an unknown session.
 func (c *Catalog) EndSession(ctx context.Context, e EndSession) (replay *Video, err error) {
 	var check checker
 	e.ReplayUUID = check.uuid(e.ReplayUUID)

@@ -229,7 +229,9 @@ func exceedsQuota(ctx context.Context, q state.Querier, userID, bytes int64, now
 		bytes += processingBytes
 	}
 	total, today, err := usedBytes(ctx, q, userID, now)
-	return u.Quota != Unlimited && total+bytes > u.Quota || u.DailyQuota != Unlimited && today+bytes > u.DailyQuota, err
+	exceedsTotal := u.Quota != Unlimited && total+bytes > u.Quota
+	exceedsDaily := u.DailyQuota != Unlimited && today+bytes > u.DailyQuota
+	return exceedsTotal || exceedsDaily, err
 }
 
 // CheckQuota returns ErrQuota if a file of the given size would exceed a user's quota.
@@ -261,7 +263,7 @@ func (cmd finishUpload) Apply(tx *state.Tx) (any, error) {
 	ctx := context.Background()
 	u, err := uploadOf(ctx, tx, cmd.UUID)
 	if err == nil && cmd.Session != "" && cmd.Session != u.Session {
-		err = ErrNotFound
+		err = ErrNotFound // another node has taken the upload over
 	}
 	if err != nil {
 		return nil, err

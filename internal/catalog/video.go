@@ -12,8 +12,9 @@ import (
 	"shoal/cluster/state"
 )
 
-// VideoChange is an update to a video. Nil fields are left unchanged. The tags say what an edit
-// withdraws (see package narrow). A field with a rule must also be in detailsOf.
+// VideoChange is an update to a video. Nil fields are left unchanged. The "narrow" tags tell package
+// narrow which edits withdraw something from the public, such as removing words from the name. A
+// field whose tag starts with a rule (such as "title" or "clear") must also be in detailsOf.
 type VideoChange struct {
 	Name        *string    `narrow:"title,kind=video details"`
 	Description *string    `narrow:"text,kind=video details"`
@@ -265,16 +266,16 @@ func (deleteVideo) Kind() string { return "catalog.video.delete/1" }
 // and the caller must delete their files. It can return ErrNotFound, ErrLiveRunning, ErrDeclared or
 // ErrRemote.
 func (c *Catalog) DeleteVideo(ctx context.Context, uuid string) (recordings []string, err error) {
-	// During an upgrade, the catalog does not record the deletion of sessions that still await
-	// their replay. watchAwaited notes those sessions now, and the function that it returns lists
-	// the ones that have disappeared since. Their media is deleted only together with a one-time
-	// stream. After the deletion of a replay or a permanent stream it is kept, because the user has
-	// not seen those broadcasts.
 	v, readErr := c.Video(ctx, uuid)
-	deleted := c.watchAwaited(ctx)
+	// A session that has ended may still await its replay, and the command's result omits it. During
+	// a rolling upgrade, nothing else records that it was deleted, so watchAwaited looks for that.
+	listDeletedSessions := c.watchAwaited(ctx)
 	recordings, err = state.Do[[]string](ctx, c.proposer, deleteVideo{uuid})
-	if readErr == nil && v.Live != nil && !v.Live.Permanent {
-		recordings = append(recordings, deleted()...)
+	// The media of those sessions is deleted only with a one-time stream. Otherwise it is kept,
+	// because the user has not seen those broadcasts.
+	wasOneTimeStream := readErr == nil && v.Live != nil && !v.Live.Permanent
+	if wasOneTimeStream {
+		recordings = append(recordings, listDeletedSessions()...)
 	}
 	return recordings, err
 }

@@ -33,9 +33,10 @@ func RegisterNarrowingEdits(reg *state.Registry) {
 // the video before the update arrives, and neither side may then undo what the other has withdrawn.
 type updateVideoV4 struct {
 	updateVideoV3
-	// Old has the values before the edit, for those fields that updateVideoV3 does not compare.
+	// Old has the values before the edit, for detecting conflicts. updateVideoV3 already does that
+	// for the description and the support text.
 	Old oldDetails `json:"old"`
-	// Steps is what the edit withdraws. It applies to the JSON of a VideoChange.
+	// Steps lists what the edit withdraws, as changes to the JSON of a VideoChange.
 	Steps []narrow.Step `json:"steps,omitempty"`
 }
 
@@ -73,7 +74,7 @@ func (u updateVideoV2) Queued(q state.Querier) (state.Command, error) {
 	}
 	// A form also sends the fields that the user has left alone. Those would overwrite the cluster's, so
 	// they are dropped from u. edited becomes the video as it is after the edit.
-	given, edited := u.updateVideo, v
+	asSent, edited := u.updateVideo, v
 	u.Name = applyIfChanged(&edited.Name, u.Name)
 	u.Description = applyIfChanged(&edited.Description, u.Description)
 	u.Support = applyIfChanged(&edited.Support, u.Support)
@@ -82,8 +83,9 @@ func (u updateVideoV2) Queued(q state.Querier) (state.Command, error) {
 	u.NSFW = applyIfChanged(&edited.NSFW, u.NSFW)
 	u.Comments = applyIfChanged(&edited.Comments, u.Comments)
 	u.Poster = applyIfChanged(&edited.Poster, u.Poster)
-	if u.updateVideo == given && reflect.DeepEqual(detailsOf(edited), detailsOf(v)) {
-		return nil, nil // u has none of those fields
+	nothingDropped := u.updateVideo == asSent
+	if nothingDropped && reflect.DeepEqual(detailsOf(edited), detailsOf(v)) {
+		return nil, nil // no field was dropped or changed, so u sets none of those above
 	}
 	before, err := json.Marshal(detailsOf(v))
 	if err != nil {
@@ -129,7 +131,8 @@ func (u updateVideoV4) Apply(tx *state.Tx) (any, error) {
 	if err != nil {
 		return nil, err
 	}
-	// Two new titles conflict only if this one has words that the cluster has removed.
+	// Two new titles conflict only if this one has words that the cluster has removed. Withdraw
+	// removes those words, so it changes exactly such a title.
 	clusterEdit := narrow.TextEdit{Old: u.Old.Name, New: v.Name, IsTitle: true}
 	restoresWords := u.Name != nil && clusterEdit.Withdraw(*u.Name) != *u.Name
 	switch {
@@ -142,6 +145,7 @@ func (u updateVideoV4) Apply(tx *state.Tx) (any, error) {
 	return u.updateVideoV3.Apply(tx)
 }
 
+// findWithdrawal reports whether the edit withdraws anything.
 func (u *updateVideoV4) findWithdrawal(q state.Querier) (effect.Finding, error) {
 	if len(u.Steps) > 0 {
 		return effect.Withdrawn, nil
@@ -149,7 +153,7 @@ func (u *updateVideoV4) findWithdrawal(q state.Querier) (effect.Finding, error) 
 	return u.updateVideo.findWithdrawal(q)
 }
 
-// Restrict implements effect.Restrictor.
+// Restrict implements effect.Restrictor. It applies only what a refused edit withdraws.
 func (u updateVideoV4) Restrict(tx *state.Tx) error {
 	restriction, err := u.Restriction(tx)
 	if err == nil && restriction != nil {
@@ -172,32 +176,32 @@ func (u updateVideoV4) Restriction(q state.Querier) (state.Command, error) {
 	if err != nil {
 		return nil, err
 	}
-	narrowed, err := narrow.Apply(string(current), u.Steps)
+	narrowedJSON, err := narrow.Apply(string(current), u.Steps)
 	if err != nil {
 		return nil, err
 	}
-	if narrowed == string(current) {
+	if narrowedJSON == string(current) {
 		return nil, nil
 	}
-	var rest VideoChange
-	if err := json.Unmarshal([]byte(narrowed), &rest); err != nil {
+	var narrowed VideoChange
+	if err := json.Unmarshal([]byte(narrowedJSON), &narrowed); err != nil {
 		return nil, err
 	}
 	switch {
 	case v.Live != nil && v.Live.Declared: // the configuration file sets the name
-		rest.Name = nil
-	case rest.Name != nil && utf8.RuneCountInString(*rest.Name) < minVideoName:
-		rest.Name = new(untitled)
+		narrowed.Name = nil
+	case narrowed.Name != nil && utf8.RuneCountInString(*narrowed.Name) < minVideoName:
+		narrowed.Name = new(untitled)
 	}
 	return updateVideoV2{updateVideo{
 		UUID:        v.UUID,
-		Name:        rest.Name,
-		Description: rest.Description,
-		Support:     rest.Support,
-		Licence:     rest.Licence,
-		Tags:        rest.Tags,
-		NSFW:        rest.NSFW,
-		Comments:    rest.Comments,
-		Poster:      rest.Poster,
+		Name:        narrowed.Name,
+		Description: narrowed.Description,
+		Support:     narrowed.Support,
+		Licence:     narrowed.Licence,
+		Tags:        narrowed.Tags,
+		NSFW:        narrowed.NSFW,
+		Comments:    narrowed.Comments,
+		Poster:      narrowed.Poster,
 	}}, nil
 }

@@ -28,7 +28,8 @@ type updateVideoV3 struct {
 
 func (updateVideoV3) Kind() string { return "catalog.video.update/3" }
 
-// withTextsOf returns u with the texts of v that it replaces.
+// withTextsOf converts u to an updateVideoV3, taking the old texts and the recording from v, the
+// video before the edit.
 func (u updateVideoV2) withTextsOf(v Video) updateVideoV3 {
 	queued := updateVideoV3{updateVideoV2: u}
 	if u.Description != nil {
@@ -72,7 +73,7 @@ func (u *updateVideoV3) findWithdrawal(q state.Querier) (effect.Finding, error) 
 	return u.updateVideo.findWithdrawal(q)
 }
 
-// Restrict implements effect.Restrictor.
+// Restrict implements effect.Restrictor. It applies only the removals of an edit that was refused.
 func (u updateVideoV3) Restrict(tx *state.Tx) error {
 	restriction, err := u.Restriction(tx)
 	if err == nil && restriction != nil {
@@ -91,20 +92,21 @@ func (u updateVideoV3) Restriction(q state.Querier) (state.Command, error) {
 	if !found {
 		return nil, nil
 	}
-	rest := updateVideo{
+	removal := updateVideo{
 		UUID:        v.UUID,
 		Description: u.description().restrict(v.Description),
 		Support:     u.support().restrict(v.Support),
 	}
-	if rest.Description == nil && rest.Support == nil {
+	if removal.Description == nil && removal.Support == nil {
 		return nil, nil
 	}
-	return updateVideoV2{rest}, nil
+	return updateVideoV2{removal}, nil
 }
 
 // currentVideo returns the edited video, which the cluster may know by another UUID.
 func (u updateVideoV3) currentVideo(q state.Querier) (v Video, found bool, err error) {
 	ctx := context.Background()
+	// ReadAudience is used only because it finds a replay's current UUID from its session.
 	current, err := ReadAudience(ctx, q, u.UUID, u.Session)
 	if err != nil {
 		return v, false, err
@@ -118,8 +120,8 @@ func (u updateVideoV3) currentVideo(q state.Querier) (v Video, found bool, err e
 
 // textEdit is the change of one text. Its methods are steps of a Raft command, so they must never change.
 type textEdit struct {
-	old  string
-	text *string // nil if it is not edited
+	old  string  // before the edit
+	text *string // after the edit; nil if it is not edited
 }
 
 func (e textEdit) shortens() bool { return e.text != nil && len(*e.text) < len(e.old) }
