@@ -134,7 +134,7 @@ func (l *Limiter) Run(ctx context.Context) error {
 // sample measures the node's usage, and then disconnects encoders and adjusts the windows to fit
 // the memory budget.
 func (l *Limiter) sample(ctx context.Context) {
-	used, uplink, streams := l.o.InUse(), l.o.Uplink(ctx), l.measureHub()
+	memoryUsed, uplinkBudget, streams := l.o.InUse(), l.o.Uplink(ctx), l.measureHub()
 	l.shedStreamsOverBudget(streams)
 	window := l.fitWindow(streams)
 	overBudget := streams.totalBytes > l.o.Memory/100*streamsPercent
@@ -146,10 +146,10 @@ func (l *Limiter) sample(ctx context.Context) {
 	l.shrinkUnused(overBudget)
 	l.o.Hub.LimitWindows(window)
 	line := l.readLine(ctx)
-	hallLimit, inHall := l.o.HallViewers()
-	var onNode int
+	hallLimit, hallViewers := l.o.HallViewers()
+	var guestCount int
 	if l.o.Guests != nil {
-		onNode = l.o.Guests()
+		guestCount = l.o.Guests()
 	}
 	l.expireLifts()
 	l.refusals.expire(time.Now())
@@ -164,16 +164,16 @@ func (l *Limiter) sample(ctx context.Context) {
 	l.uplink.sample(l.Sent.Load(), now)
 	l.downloads.meter.sample(l.downloads.sent.Load(), now)
 	l.cpu.sample(ProcessCPU(), now)
-	l.status.MemoryUsed, l.status.Window = used, window
-	l.status.UplinkBudget, l.status.UplinkUsed = l.unlessLifted(UplinkLimit, uplink), l.uplink.rate
+	l.status.MemoryUsed, l.status.Window = memoryUsed, window
+	l.status.UplinkBudget, l.status.UplinkUsed = l.unlessLifted(UplinkLimit, uplinkBudget), l.uplink.rate
 	// Entered is the line's speed as the owner typed it in. The owner can lift (suspend) a limit,
 	// and unlessLifted then replaces the limit's value with 0, which means no limit.
 	line.Entered = l.unlessLifted(EnteredLine, line.Entered)
 	l.updateDownloadRate()
 	l.sampleLine(line, now)
 	l.hall.limit = hallLimit
-	l.hall.sample(inHall, l.hallRate(), now)
-	l.guests.sample(onNode, l.committedRate(), now)
+	l.hall.sample(hallViewers, l.hallRate(), now)
+	l.guests.sample(guestCount, l.committedRate(), now)
 }
 
 func (l *Limiter) readLine(ctx context.Context) LineSample {
@@ -204,7 +204,7 @@ func (l *Limiter) IsFullFor(v Viewer) bool {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	budget := l.budgetOf(l.refusingLimit(v), v)
-	return budget != "" && (budget != "line" || l.line.filling)
+	return budget != noBudget && (budget != lineBudget || l.line.filling)
 }
 
 // AdmitViewer reports whether there is room for a new viewer. If so, it reserves that bandwidth.
@@ -216,18 +216,18 @@ func (l *Limiter) AdmitViewer(v Viewer) bool {
 	budget := l.budgetOf(kind, v)
 	l.arrivals.add(v)
 	switch budget {
-	case "":
+	case noBudget:
 		l.reserve(v)
-	case "line":
+	case lineBudget:
 		l.startFilling(time.Now())
 	}
 	l.mu.Unlock()
-	if budget != "" {
+	if budget != noBudget {
 		const noPage = "" // the viewer requested media, not a page
 		l.refusals.add(kind, v.From, noPage)
 		l.refuse("viewer", budget)
 	}
-	return budget == ""
+	return budget == noBudget
 }
 
 // reserve sets a viewer's bandwidth aside until it shows in the meters. The caller holds mu.
@@ -243,11 +243,17 @@ func (l *Limiter) reserve(v Viewer) {
 	}
 }
 
-// budgetOf returns the name in the metrics of the limit that refuses a viewer, or "" for no limit.
-// The caller holds mu.
+// Special results of budgetOf.
+const (
+	noBudget   = ""     // no limit refuses the viewer
+	lineBudget = "line" // the Internet line, whichever kind of limit gives its speed
+)
+
+// budgetOf returns the metric label for the kind of limit that refuses a viewer. The label is the
+// kind's own name, except for lineBudget. The caller holds mu.
 func (l *Limiter) budgetOf(kind Kind, v Viewer) string {
 	if kind != "" && kind != MemoryLimit && l.isLimitedByLine(v) {
-		return "line"
+		return lineBudget
 	}
 	return string(kind)
 }

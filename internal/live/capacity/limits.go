@@ -5,7 +5,8 @@ import "sort"
 // This file decides which limit refuses a new viewer, and describes the limits for the API. The
 // "hall" is the venue's local network, and a hall check measures how many phones it carries. The
 // "line" is the node's Internet connection, and "outside" viewers are reached through it. "Crew"
-// run the stream, and "guests" are all other viewers. A "place" is room for one more guest.
+// run the stream, and "guests" are all other viewers. A "place" is room for one more guest. The
+// owner can "lift" (suspend) a limit. The node is "unwatched" while it has no guests.
 
 // Kind names a limit on the audience.
 type Kind string
@@ -131,7 +132,8 @@ func (l *Limiter) linePlacesLeft(bitRate int64) int64 {
 	const maxPlaces = 1 << 30
 	speed, _ := l.lineUsage()
 	most := min(max(1, speed/bitRate), maxPlaces)
-	// Find the most viewers that fit, by testing one viewer with their combined bit rate.
+	// Find the fewest other newcomers after whom one more is refused. That is the number of places.
+	// The group is tested as one viewer with their combined bit rate.
 	places := int64(sort.Search(int(most), func(others int) bool {
 		return l.lineLimit(Viewer{BitRate: int64(others+1) * bitRate, Outside: true}) != ""
 	}))

@@ -88,14 +88,15 @@ type LineStatus struct {
 // line is the part of the uplink budget that concerns outside viewers. It is guarded by Limiter.mu.
 type line struct {
 	LineSample
-	all       rateMeter  // measures LineSample.Delivered
-	sustained rateMeter  // measures LineSample.Sustained, plus the reservations of newcomers
+	all       rateMeter  // all traffic to outside viewers (LineSample.Delivered)
+	sustained rateMeter  // that traffic less pages, downloads and start-up bursts, plus newcomers' reservations
 	downloads *downloads // the paced pages and downloads that cross the line
 	bitRate   int64      // of the latest outside newcomer's video
 
 	// needsSharing is true if the line cannot send each viewer a copy, at the speed that it last had.
+	// Unlike filling, it can stay true after a measured speed has expired.
 	needsSharing bool
-	filling      bool      // needsSharing, while that speed is current
+	filling      bool      // needsSharing, and the speed is still known
 	yieldedAt    time.Time // when downloads were last slowed to their minimum for waiting viewers
 	roomAt       time.Time // when the line last had room
 	neededAt     time.Time // when sharing was last needed
@@ -157,9 +158,8 @@ func (l *Limiter) fitsLine(v Viewer) bool {
 		return true
 	case v.Sharing >= Seeds: // has agreed to share, and may use the whole line
 		return needed <= speed
-	// The line already has more viewers than it can carry.
-	case measured.Surplus > 0:
-		return false // those who are slowed down come first
+	case measured.Surplus > 0: // the line already has this many viewers more than it can carry
+		return false
 	case v.Sharing == MayShare && l.reservesForMesh():
 		needed += meshCopies * v.BitRate
 	}
@@ -191,12 +191,12 @@ func (l *Limiter) sampleLine(s LineSample, now time.Time) {
 	// withoutSharing estimates the bit rate that the line would carry if nobody shared.
 	withoutSharing := max(committed, int64(s.Sharers)*l.viewerBitRate())
 	switch {
-	case lastSpeed == 0:
+	case lastSpeed == 0: // no speed is known
 		l.line.needsSharing = false
-	case l.measurement().Surplus > 0, now.Sub(l.line.roomAt) >= fillDelay:
+	case l.measurement().Surplus > 0, now.Sub(l.line.roomAt) >= fillDelay: // too many viewers, or full for too long
 		l.line.needsSharing = true
 		l.line.neededAt = now
-	case withoutSharing >= lastSpeed/100*calmPercent:
+	case withoutSharing >= lastSpeed/100*calmPercent: // not calm yet, so restart calmDelay
 		l.line.neededAt = now
 	case now.Sub(l.line.neededAt) >= calmDelay:
 		l.line.needsSharing = false

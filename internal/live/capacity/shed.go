@@ -27,13 +27,13 @@ const (
 // shedStream is a stream whose encoder was disconnected and has not been accepted again.
 type shedStream struct {
 	usage live.Usage
-	epoch media.Epoch
+	epoch media.Epoch // at the disconnection; a new encoder starts another epoch
 	at    time.Time
 }
 
-// shedStreamsOverBudget disconnects the newest encoders whose streams do not fit even with the
-// shortest windows. The oldest stream always stays. It removes the disconnected streams from
-// usage.running.
+// shedStreamsOverBudget disconnects the newest encoders whose streams do not fit in memory, even if
+// each buffers as little media as possible (shortestWindow). The oldest stream always stays. It
+// removes the disconnected streams from usage.running.
 func (l *Limiter) shedStreamsOverBudget(usage hubUsage) {
 	now := time.Now()
 	maps.DeleteFunc(l.firstSeen, func(id media.LiveID, _ time.Time) bool {

@@ -12,8 +12,9 @@ import (
 )
 
 const (
-	// Windows are shortened to fit in windowsPercent of the memory budget. A stream is refused if
-	// even the shortest windows would need more than streamsPercent.
+	// A window is the recent media that a stream holds in memory. Windows are shortened to fit in
+	// windowsPercent of the memory budget. A stream is refused if even the shortest windows would
+	// need more than streamsPercent.
 	windowsPercent, streamsPercent = 50, 66
 	// windowStep is the most that a window shrinks each time usage is measured, so that a segment
 	// stays available for a while after it has left the playlist. This limit does not apply once
@@ -67,9 +68,9 @@ func (l *Limiter) streamSize(u live.Usage, window time.Duration) int64 {
 	cfg := l.o.Window
 	secondsAtByteLimit := float64(cfg.Bytes) * 8 / float64(u.MainBitRate)
 	// The window is cut to the byte limit, but is never shorter than the floor, its minimum
-	// duration.
+	// duration. A measured stream has its own floor, which replaces the configured one.
 	seconds := max(cmp.Or(u.Floor, cfg.Floor).Seconds(), min(window.Seconds(), secondsAtByteLimit))
-	// The extra target duration accounts for the open segment.
+	// TargetDuration, the length of a segment, accounts for the segment that is still being written.
 	return int64(float64(u.BitRate) / 8 * (seconds + live.TargetDuration.Seconds()))
 }
 

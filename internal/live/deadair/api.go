@@ -25,7 +25,8 @@ type setting struct {
 	Always  bool  `json:"always" narrow:"none" doc:"The stream should always be on the air, so having no broadcast is dead air too."`
 }
 
-// Declaration declares which values of the setting are narrower.
+// Declaration tells package streamconfig which edits of the setting make a stream publish less.
+// None does, as the tags narrow:"none" say.
 var Declaration = streamconfig.Declare[setting](settingName)
 
 // Routes are the routes of the per-stream setting.
@@ -112,9 +113,9 @@ func (sel *Selector) refresh(ctx context.Context) error {
 	configs := map[media.LiveID]setting{}
 	for _, e := range entries {
 		s := setting{Seconds: defaultSeconds}
-		_, known := configs[e.Stream]
+		_, hasConfig := configs[e.Stream]
 		isExplicit := e.Name == settingName && e.Decode(&s) == nil
-		isImplied := e.Name == sel.ImpliedBy && !known // it must not replace an explicit setting
+		isImplied := e.Name == sel.ImpliedBy && !hasConfig // it must not replace an explicit setting
 		if isExplicit || isImplied {
 			configs[e.Stream] = s
 		}

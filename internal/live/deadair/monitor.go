@@ -77,9 +77,9 @@ type Monitor struct {
 
 // streamState is what a Monitor remembers about a stream between checks.
 type streamState struct {
-	absentSince time.Time // zero while there is a source
-	silentSince time.Time // zero unless the last sample was silent
-	silentFor   time.Duration
+	absentSince time.Time     // zero while there is a source
+	silentSince time.Time     // zero unless the last sample was silent
+	silentFor   time.Duration // from silentSince to the last sample
 	nextSample  time.Time
 	reason      Reason    // the dead air that is being reported, or ""
 	nextNotify  time.Time // zero once the owner has been notified
@@ -188,7 +188,7 @@ func (m *Monitor) sampleIfDue(ctx context.Context, s Stream, st *streamState, no
 // sample measures the newest segment. If that segment is silent, it measures all audio since the
 // previous sample.
 func (m *Monitor) sample(ctx context.Context, s Stream, st *streamState, now time.Time) error {
-	silentSince := st.silentSince
+	silenceStart := st.silentSince
 	st.silentSince, st.silentFor = time.Time{}, 0
 	interval := min(s.Threshold, maxSampleInterval)
 	// Loud MP3 is recognized without decoding. If there was any within the interval, the stream is
@@ -216,10 +216,10 @@ func (m *Monitor) sample(ctx context.Context, s Stream, st *streamState, now tim
 		}
 	}
 	// The silence began within this sample, unless all of it is silent and so was the previous one.
-	if level.Audible || silentSince.IsZero() {
-		silentSince = now.Add(-level.TrailingSilence)
+	if level.Audible || silenceStart.IsZero() {
+		silenceStart = now.Add(-level.TrailingSilence)
 	}
-	st.silentSince, st.silentFor = silentSince, now.Sub(silentSince)
+	st.silentSince, st.silentFor = silenceStart, now.Sub(silenceStart)
 	if remaining := s.Threshold - st.silentFor; remaining > 0 {
 		st.nextSample = now.Add(min(remaining, maxSampleInterval))
 	}

@@ -77,7 +77,8 @@ func New(ctx context.Context, o Options) (*Delays, error) {
 // Run keeps the settings up to date until ctx ends.
 func (d *Delays) Run(ctx context.Context) { d.settings.watch(ctx, d.opts.Settings) }
 
-// Setting returns a stream's delay. A language has the delay of the stream that it follows.
+// Setting returns a stream's delay. A stream that carries another language of an event has the delay
+// of the event's main stream.
 func (d *Delays) Setting(id media.LiveID) time.Duration {
 	if !d.settings.hasAny() {
 		return 0
@@ -85,8 +86,9 @@ func (d *Delays) Setting(id media.LiveID) time.Duration {
 	return d.settings.get(d.opts.Languages.Parent(id))
 }
 
-// Origin implements peer.Delays. It returns the ingest node if this node must delay what it would
-// get from the given source node, and otherwise "". known is false while it is unknown whether this
+// Origin implements peer.Delays. source is the node from which this node would get the stream, and
+// may itself be a relay. If this node must delay that media, Origin returns the ingest node (or
+// source, if that is unknown), and otherwise "". known is false while it is unknown whether this
 // node is outside the source's venue.
 func (d *Delays) Origin(id media.LiveID, source string) (node string, known bool) {
 	// This node delays the stream only if it is outside the source's venue. If both nodes are at
@@ -101,7 +103,7 @@ func (d *Delays) Origin(id media.LiveID, source string) (node string, known bool
 
 // Applies implements broadcast.Delays. It reports whether this node delays a stream already, or
 // will because the stream has a delay and this node is outside the venue of its ingest node.
-func (d *Delays) Applies(id media.LiveID, owner string) bool {
+func (d *Delays) Applies(id media.LiveID, ingestNode string) bool {
 	if _, isDelaying := d.opts.Relay.Get().Playout(id); isDelaying {
 		return true
 	}
@@ -109,10 +111,10 @@ func (d *Delays) Applies(id media.LiveID, owner string) bool {
 		return false
 	}
 	// During an outage the answer is unknown, so the last known one is stored and used.
-	if outside, known := d.opts.Nodes.Outside(d.opts.Self, owner); known {
-		d.outsideOf.Store(owner, outside)
+	if outside, known := d.opts.Nodes.Outside(d.opts.Self, ingestNode); known {
+		d.outsideOf.Store(ingestNode, outside)
 	}
-	outside, _ := d.outsideOf.Load(owner)
+	outside, _ := d.outsideOf.Load(ingestNode)
 	return outside == true // outside is nil if no answer was ever stored
 }
 
@@ -122,8 +124,8 @@ func (d *Delays) InEffect(id media.LiveID) time.Duration {
 	if relay == nil {
 		return 0
 	}
-	length, _, _ := relay.Reserve(id)
-	return length
+	delay, _, _ := relay.Reserve(id)
+	return delay
 }
 
 // Title returns the track title that the viewers of a delayed stream hear now.
@@ -132,7 +134,8 @@ func (d *Delays) Title(id media.LiveID) (string, bool) {
 	return p.Title, ok && d.InEffect(id) > 0
 }
 
-// Playout implements broadcast.Delays.
+// Playout implements broadcast.Delays. It describes the broadcast as this node's delayed viewers
+// may see it, or returns false if this node does not play the stream with a delay.
 func (d *Delays) Playout(id media.LiveID) (live.Playout, bool) {
 	p, ok := d.unfilteredPlayout(id)
 	// If viewers may no longer see the broadcast that is playing, report that nothing has started.
@@ -179,8 +182,8 @@ func (d *Delays) unfilteredPlayout(id media.LiveID) (live.Playout, bool) {
 	return d.indirectPlayout(id)
 }
 
-// indirectPlayout describes a delayed stream whose backlog this node does not read: it has yet to
-// connect, or gets the stream from another public server.
+// indirectPlayout describes a delayed stream that this node's relay does not play itself. Either
+// the relay has yet to connect, or another public server has already delayed the stream.
 func (d *Delays) indirectPlayout(id media.LiveID) (p live.Playout, ok bool) {
 	p.Delay = d.Setting(id)
 	if p.Delay == 0 {
@@ -196,7 +199,9 @@ func (d *Delays) indirectPlayout(id media.LiveID) (p live.Playout, ok bool) {
 	if s, ok := d.opts.Hub.Stream(id); ok {
 		if info := s.Info(); info.Init != nil {
 			p.Started, p.Epoch, p.Ended = true, info.Init.Epoch, info.Ended
-			p.Reserve = max(0, time.Second-time.Since(info.Updated)) // unknown, but media is arriving
+			// Reserve is how long playback can continue without the source. That is unknown here,
+			// so assume that it lasts for one second after the latest media.
+			p.Reserve = max(0, time.Second-time.Since(info.Updated))
 		}
 	}
 	return p, true

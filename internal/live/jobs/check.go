@@ -103,6 +103,7 @@ func (s *Supervisor) observe(ctx context.Context, promise *Promise) (results []h
 }
 
 // observePart returns the result for one of a plan's jobs, or false if this node has nothing to report.
+// A plan is a decoded setting, and its parts are its jobs, such as one for each restream destination.
 // job is nil unless it exists on this node. ingestNode is "" if the stream has no broadcast.
 func (s *Supervisor) observePart(ctx context.Context, p plan, name string, job *Job, ingestNode string) (health.Result, bool) {
 	stream := string(p.Stream)
@@ -141,7 +142,8 @@ func (j *Job) result(p *Promise, hasMedia bool) health.Result {
 	}
 	// silence is how long the job has delivered nothing although there was media.
 	silence := min(time.Since(j.deliveredAt), time.Since(j.mediaSince))
-	late := j.late + silence
+	// j.late is how far behind the job was at its last delivery. The silence since then adds to it.
+	lateNow := j.late + silence
 	switch {
 	case status.State == Retrying || status.State == Offline:
 		return p.Failed.Broken(stream, status.Error)
@@ -154,7 +156,7 @@ func (j *Job) result(p *Promise, hasMedia bool) health.Result {
 	case p.Delivers && silence > maxLateness:
 		return p.Failed.Broken(stream, fmt.Sprintf("Nothing has been delivered for %.0f s.", silence.Seconds()))
 	case p.Delivers && hasMedia && j.late > maxLateness:
-		return p.Failed.Broken(stream, fmt.Sprintf("The delivery is %.0f s behind.", late.Seconds()))
+		return p.Failed.Broken(stream, fmt.Sprintf("The delivery is %.0f s behind.", lateNow.Seconds()))
 	case status.Error != "" && !j.hasRecovered:
 		r := cmp.Or(p.Degraded, p.Failed).Broken(stream, status.Error)
 		r.Warning = true
@@ -164,7 +166,7 @@ func (j *Job) result(p *Promise, hasMedia bool) health.Result {
 	}
 	r := health.Kept(stream)
 	if p.Delivers {
-		r.Values = map[string]float64{"lateSeconds": late.Round(100 * time.Millisecond).Seconds()}
+		r.Values = map[string]float64{"lateSeconds": lateNow.Round(100 * time.Millisecond).Seconds()}
 	}
 	return r
 }

@@ -15,9 +15,9 @@ import (
 // assigns a gateway: a node on the other side of the uplink, which receives the stream anyway. The
 // job exists on both nodes, and stands by on the one that is not the sender.
 //
-// Epochs cannot fence off a second sender at another server, so two rules do. A node starts only
-// after its peers have reported that they are not sending. And nodes that cannot reach each other
-// rely on a lease, which needs no quorum.
+// Two rules keep both nodes from sending at once. A node starts only after its peers have reported
+// that they are not sending. And nodes that cannot reach each other rely on a lease, which needs no
+// quorum.
 const (
 	// leaseDuration is how long a gateway remains the sender after its last contact with the ingest
 	// node during a broadcast. The ingest node waits leaseMargin longer before it takes over.
@@ -55,7 +55,7 @@ type route struct {
 // updateRoute recomputes a plan's route. Only Run's goroutine calls it.
 func (s *Supervisor) updateRoute(p plan) route {
 	id, self := jobID{stream: p.Stream, name: p.Name}, s.cluster.Self()
-	owner, online, candidates := s.topology.Owner(p.Stream), append(s.topology.OnlinePeers(), self), s.topology.Nodes()
+	owner, online, undrained := s.topology.Owner(p.Stream), append(s.topology.OnlinePeers(), self), s.topology.Nodes()
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	r := s.routes[id]
@@ -66,20 +66,19 @@ func (s *Supervisor) updateRoute(p plan) route {
 		r.gateway = p.Node
 	}
 	// A revocation lasts only while the gateway is unreachable. A lost gateway that is no longer
-	// among the candidates has been removed or drained, which revokes its lease too.
+	// in undrained has been removed or drained, which revokes its lease too.
 	isLost := r.gateway != "" && !slices.Contains(online, r.gateway)
-	r.revoked = isLost && (r.revoked || !slices.Contains(candidates, r.gateway))
+	r.revoked = isLost && (r.revoked || !slices.Contains(undrained, r.gateway))
 	// The lease is renewed whenever both the ingest node and the gateway are reachable.
 	if slices.Contains(online, r.owner) && slices.Contains(online, r.gateway) {
 		r.renewed = time.Now()
 	}
-	// The gateway sends. The ingest node does instead if there is no gateway, if this node is the
-	// gateway and its lease has run out, or if the gateway is lost and its lease has expired.
+	// The gateway sends, except in three cases in which the ingest node does.
 	r.sender = r.gateway
 	switch {
-	case r.gateway == "",
-		r.gateway == self && time.Since(r.renewed) > leaseDuration,
-		isLost && s.leaseExpired(r):
+	case r.gateway == "", // there is no gateway
+		r.gateway == self && time.Since(r.renewed) > leaseDuration, // this node's own lease has run out
+		isLost && s.leaseExpired(r):                                // the lost gateway's lease has run out, with leaseMargin to spare
 		r.sender = r.owner
 	}
 	s.routes[id] = r
@@ -107,7 +106,7 @@ func (s *Supervisor) canTakeOver(r route) bool {
 }
 
 // leaseExpired reports whether an unreachable gateway can be assumed to have stopped sending. Its
-// lease may have been renewed just before this node restarted.
+// lease may have been renewed just before this node restarted, so the wait also counts from then.
 func (s *Supervisor) leaseExpired(r route) bool {
 	return r.revoked || min(time.Since(r.renewed), time.Since(s.startedAt)) > leaseDuration+leaseMargin
 }
@@ -147,12 +146,12 @@ func (s *Supervisor) runOutbound(ctx context.Context, id jobID, j *Job, isLocal 
 		// if there is a gateway.
 		local := r.owner == self && isLocal(ctx)
 		hasTurn := func() bool {
-			now := s.route(id)
+			latest := s.route(id)
 			if local {
-				now.sender = now.owner
+				latest.sender = latest.owner
 			}
 			// Without a sender, the broadcast is over and reconcile cancels the job with its cause.
-			return now.sender == self || now.sender == ""
+			return latest.sender == self || latest.sender == ""
 		}
 		if !hasTurn() {
 			j.setStandby(true)
@@ -190,7 +189,7 @@ func (s *Supervisor) awaitPeers(ctx context.Context, id jobID, j *Job, local boo
 	backoff := retry.Backoff{Min: 100 * time.Millisecond, Max: 2 * time.Second}
 	for ctx.Err() == nil {
 		owner := s.route(id).owner
-		objects := func(peer string) bool { return s.peerObjects(ctx, id, peer, owner, local) }
+		forbidsStart := func(peer string) bool { return s.peerForbidsStart(ctx, id, peer, owner, local) }
 		switch peers := s.topology.OnlinePeers(); {
 		case owner == "":
 			j.Waiting()
@@ -198,7 +197,7 @@ func (s *Supervisor) awaitPeers(ctx context.Context, id jobID, j *Job, local boo
 			j.setStatus(Offline, nil)
 		default:
 			j.setStatus(Starting, nil)
-			if !slices.ContainsFunc(peers, objects) {
+			if !slices.ContainsFunc(peers, forbidsStart) {
 				return
 			}
 		}
@@ -206,9 +205,9 @@ func (s *Supervisor) awaitPeers(ctx context.Context, id jobID, j *Job, local boo
 	}
 }
 
-// peerObjects reports whether a peer's status forbids this node to start sending. owner is the ingest
-// node.
-func (s *Supervisor) peerObjects(ctx context.Context, id jobID, peer, owner string, local bool) bool {
+// peerForbidsStart reports whether a peer's status forbids this node to start sending. owner is the
+// ingest node. local means that this is the ingest node, and that the target is on its own network.
+func (s *Supervisor) peerForbidsStart(ctx context.Context, id jobID, peer, owner string, local bool) bool {
 	all, _ := s.remoteStatus(ctx, peer, statusRequest{Stream: id.stream, Name: id.name})
 	status, exists := all[id.part]
 	if local {

@@ -37,17 +37,20 @@ func (s *Supervisor) nodeOf(p plan) string {
 	case onIngestNode:
 		return s.cluster.IngestNode(p.Stream)
 	case outbound:
-		// r.owner is the ingest node, or "" without a broadcast. The job exists on both the ingest
-		// node and the sender, so each of those two nodes returns its own ID. Without a broadcast,
-		// the sender keeps the job, and all other nodes return "".
+		// The job exists on both the ingest node (r.owner) and the node that sends the stream out
+		// (r.sender), so each of those two nodes returns its own ID.
 		r := s.updateRoute(p)
-		if r.owner == "" && r.sender != s.cluster.Self() || r.owner == s.cluster.Self() {
+		isIngestNode := r.owner == s.cluster.Self()
+		// Without a broadcast, r.owner is "". The sender keeps the job, and all other nodes return "".
+		isUnneededHere := r.owner == "" && r.sender != s.cluster.Self()
+		if isIngestNode || isUnneededHere {
 			return r.owner
 		}
 		return r.sender
 	case onNamedNode:
 		return p.pinnedNode
 	}
+	// The placement is onAnyNode, and p.Node is the node that the leader has assigned.
 	if venue := s.venueOf(p); len(venue) > 0 && !slices.Contains(venue, p.Node) {
 		// The job must run at the venue, but is not assigned there. The leader may be unreachable,
 		// so all nodes pick the same one by rendezvous hashing.
@@ -56,7 +59,8 @@ func (s *Supervisor) nodeOf(p plan) string {
 	return p.Node
 }
 
-// venueOf returns the nodes to which a plan is confined, or nil if it can run anywhere.
+// venueOf returns the nodes at the venue if a plan's jobs connect to a host on the local network,
+// or nil if they can run anywhere.
 func (s *Supervisor) venueOf(p plan) []string {
 	if !p.localHost || s.venueNodes == nil {
 		return nil
@@ -90,14 +94,14 @@ func (s *Supervisor) reassignments(plans []plan) (moves []reassignment) {
 			}
 		}
 		// An onAnyNode job moves if it has no node, or if that has been unavailable for failoverDelay.
-		available := s.allowedNodes(p, reachable)
-		if p.placement != onAnyNode || len(available) == 0 || slices.Contains(available, p.Node) {
+		allowed := s.allowedNodes(p, reachable)
+		if p.placement != onAnyNode || len(allowed) == 0 || slices.Contains(allowed, p.Node) {
 			continue
 		}
 		if p.Node != "" && s.trackUnavailable(p.Node, previouslyUnavailable) < failoverDelay {
 			continue
 		}
-		moves = append(moves, reassignment{Entry: p.Entry, targetNode: s.chooseNode(p, available)})
+		moves = append(moves, reassignment{Entry: p.Entry, targetNode: s.chooseNode(p, allowed)})
 	}
 	return moves
 }

@@ -211,21 +211,21 @@ func (s *Supervisor) Run(ctx context.Context) error {
 		})
 	})
 	// Assignments wait for Raft, which must not delay stopping jobs when quorum is lost.
-	assigning := make(chan struct{}, 1)
-	known := &snapshot{}
+	assigning := make(chan struct{}, 1) // holds a value while an assignment is in progress
+	lastRead := &snapshot{}
 	for {
 		// While the state cannot be read, the jobs stay where they are. Job.Authorize then fails.
-		now, err := s.current(ctx)
-		isKnown := err == nil
-		if isKnown {
-			known = now
+		latest, err := s.current(ctx)
+		isReadable := err == nil
+		if isReadable {
+			lastRead = latest
 		}
-		isBusy := s.reconcile(ctx, &wg, known)
+		hasWork := s.reconcile(ctx, &wg, lastRead)
 		var tick <-chan time.Time
-		if isBusy || !isKnown {
+		if hasWork || !isReadable {
 			tick = time.After(reconcileInterval)
 		}
-		if moves := s.reassignments(known.plans); len(moves) > 0 && len(assigning) == 0 {
+		if moves := s.reassignments(lastRead.plans); len(moves) > 0 && len(assigning) == 0 {
 			assigning <- struct{}{}
 			wg.Go(func() { s.assign(ctx, moves); <-assigning })
 		}
@@ -258,15 +258,15 @@ func (s *Supervisor) decode(entries []streamconfig.Entry) (plans []plan) {
 
 // reconcile starts and stops jobs to match the plans. A job that replaces another starts only once
 // the old job has returned. reconcile reports whether there is anything left to supervise.
-func (s *Supervisor) reconcile(ctx context.Context, wg *sync.WaitGroup, now *snapshot) bool {
+func (s *Supervisor) reconcile(ctx context.Context, wg *sync.WaitGroup, snap *snapshot) bool {
 	if s.cluster.Quorum() {
 		s.lastQuorum = time.Now()
 	}
-	wanted, isPlaced := s.placeJobs(ctx, now)
+	wanted, isPlaced := s.placeJobs(ctx, snap)
 
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	s.plans = now.plans
+	s.plans = snap.plans
 	s.pruneRoutes()
 	s.stopUnwanted(wanted, isPlaced)
 	for id, w := range wanted {
@@ -274,7 +274,7 @@ func (s *Supervisor) reconcile(ctx context.Context, wg *sync.WaitGroup, now *sna
 			s.startJob(ctx, wg, id, w)
 		}
 	}
-	return len(now.plans)+len(s.jobs) > 0
+	return len(snap.plans)+len(s.jobs) > 0
 }
 
 // wantedJob is a job that should run on this node.
@@ -285,15 +285,15 @@ type wantedJob struct {
 
 // placeJobs returns the jobs that should run on this node, and whether each job is placed on this or
 // any other node.
-func (s *Supervisor) placeJobs(ctx context.Context, now *snapshot) (wanted map[jobID]wantedJob, isPlaced map[jobID]bool) {
+func (s *Supervisor) placeJobs(ctx context.Context, snap *snapshot) (wanted map[jobID]wantedJob, isPlaced map[jobID]bool) {
 	wanted, isPlaced = map[jobID]wantedJob{}, map[jobID]bool{}
-	for _, p := range now.plans {
+	for _, p := range snap.plans {
 		node := s.nodeOf(p)
 		runsHere := node == s.cluster.Self() && !s.lacksQuorum(p) && !s.isDormant(ctx, p)
 		for name, part := range p.parts {
 			id := jobID{p.Stream, p.Name, name}
 			isPlaced[id] = node != ""
-			if runsHere && !p.awaitsReview(now.waiting, name) {
+			if runsHere && !p.awaitsReview(snap.waiting, name) {
 				wanted[id] = wantedJob{part, p.Entry}
 			}
 		}
@@ -344,7 +344,7 @@ func (s *Supervisor) startJob(ctx context.Context, wg *sync.WaitGroup, id jobID,
 		defer cancel(nil)
 		log := s.log.With("job", id.name, "stream", id.stream, "part", id.part)
 		work := func(ctx context.Context) { j.retry(ctx, w.run, log) }
-		if w.isLocal != nil {
+		if w.isLocal != nil { // only outbound jobs have this function
 			s.runOutbound(ctx, id, j, w.isLocal, work)
 		} else {
 			work(ctx)

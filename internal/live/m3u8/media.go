@@ -47,7 +47,10 @@ type RenditionReport struct {
 }
 
 // AppendMedia appends a low-latency media playlist.
-func AppendMedia(dst []byte, m *MediaPlaylist) []byte { return m.append(dst, 0) }
+func AppendMedia(dst []byte, m *MediaPlaylist) []byte {
+	const skipNone = 0
+	return m.append(dst, skipNone)
+}
 
 // AppendDelta appends a playlist delta update (the draft, section 6.2.5.1). It appends nothing and
 // returns false if no segment is old enough to skip or the stream has ended. The whole playlist
@@ -96,7 +99,7 @@ func (m *MediaPlaylist) append(dst []byte, skipCount int) []byte {
 	dst = appendHead(dst, 9, live.TargetDuration)
 	dst = m.appendServerControl(dst)
 	dst = appendSequences(dst, w.First())
-	var init *media.Init
+	var init *media.Init // of the latest segment that was skipped or appended
 	if skipCount > 0 {
 		dst = append(dst, "#EXT-X-SKIP:SKIPPED-SEGMENTS="...)
 		dst = strconv.AppendInt(dst, int64(skipCount), 10)
@@ -179,13 +182,13 @@ func appendSequences(dst []byte, first *media.Segment) []byte {
 
 // appendSequenceTags appends the first segment's media and discontinuity sequence numbers. A
 // playlist that drops segments needs both even when they are 0 (the draft, section 6.2.2).
-func appendSequenceTags(dst []byte, number, discontinuities uint64, discontinuity bool) []byte {
+func appendSequenceTags(dst []byte, number, discontinuityCount uint64, firstIsDiscontinuous bool) []byte {
 	dst = append(dst, "#EXT-X-MEDIA-SEQUENCE:"...)
 	dst = strconv.AppendUint(dst, number, 10)
 	// The tag counts only discontinuities that are no longer listed. A discontinuity directly
 	// before the first segment is still listed.
-	removed := discontinuities
-	if discontinuity && removed > 0 {
+	removed := discontinuityCount
+	if firstIsDiscontinuous && removed > 0 {
 		removed--
 	}
 	dst = append(dst, "\n#EXT-X-DISCONTINUITY-SEQUENCE:"...)

@@ -65,10 +65,9 @@ type FileSegment struct {
 
 // AppendVOD appends the media playlist of a finished recording, with its files in order. It skips
 // files without segments. If no segment has media, it appends nothing and returns false. The target
-// duration is at least the given duration, so that all renditions can have the same target
-// duration.
-func AppendVOD(dst []byte, files []File, longest time.Duration) ([]byte, bool) {
-	summary := summarizeFiles(files, longest)
+// duration is at least minTarget, so that all renditions can have the same target duration.
+func AppendVOD(dst []byte, files []File, minTarget time.Duration) ([]byte, bool) {
+	summary := summarizeFiles(files, minTarget)
 	if !summary.hasMedia {
 		return dst, false
 	}
@@ -128,12 +127,13 @@ func appendFiles(dst []byte, files []File) []byte {
 			}
 			// hasMap is true while an EXT-X-MAP for MP4 is in effect. MPEG-TS must override it, and
 			// MP4 needs a new one if there is none or the init segment changes.
+			changesInit := j == 0 && !f.SameInit
 			if f.TS {
 				if j == 0 && hasMap {
 					dst = appendTSMap(dst, f.appendTSName(nil, s))
 				}
 				hasMap = false
-			} else if !hasMap || j == 0 && !f.SameInit {
+			} else if !hasMap || changesInit {
 				hasMap = true
 				dst = f.appendMap(dst)
 			}

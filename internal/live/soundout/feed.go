@@ -14,7 +14,7 @@ const (
 	// lookupInterval is how often the stream is looked up. That finds its next broadcast, and keeps
 	// it relayed from another node.
 	lookupInterval = 500 * time.Millisecond
-	maxLag         = 10 * time.Second
+	maxLag         = 10 * time.Second // how far decoding may fall behind the live stream
 )
 
 // feed decodes a stream's broadcasts into a buffer.
@@ -48,15 +48,15 @@ func (f *feed) follow(ctx context.Context, stream *live.Stream, justStarted bool
 	viewer := stream.Watch(live.ViewerOptions{MaxLag: maxLag})
 	defer viewer.Close()
 	// A viewer starts at the latest keyframe, which in a running broadcast may precede a long break.
-	// Discard that old audio, unless the broadcast has just started.
+	// Discard all items that are already waiting, unless the broadcast has just started.
 	for hasOld := !justStarted; hasOld; {
 		_, hasOld, _ = viewer.Next()
 	}
 	lookup := time.NewTicker(lookupInterval)
 	defer lookup.Stop()
 	for {
-		item, ok, ended := viewer.Next()
-		if ended != nil { // io.EOF, after the broadcast's last item
+		item, ok, endErr := viewer.Next()
+		if endErr != nil { // io.EOF, after the broadcast's last item
 			return nil
 		}
 		if ok {

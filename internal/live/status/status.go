@@ -44,8 +44,8 @@ func Describe(f vitals.Finding) StreamFinding {
 }
 
 // Of returns the status of a stream whose broadcast has the status s. The rehearsal is the stream's
-// private preview, which the encoder also feeds during a pause. The caller passes nil for it unless
-// it is more recent than any broadcast, or belongs to a pause.
+// private preview, which the encoder also feeds during a pause. The caller passes it only if it is
+// more recent than any broadcast or belongs to a pause, and nil otherwise.
 func Of(s, rehearsal *broadcast.Status, paused bool) StreamStatus {
 	findings := s.Vitals.Findings
 	if rehearsal != nil {
@@ -72,7 +72,7 @@ func Of(s, rehearsal *broadcast.Status, paused bool) StreamStatus {
 
 // phaseOf returns a stream's phase, with the level that it has without findings.
 func phaseOf(s, rehearsal *broadcast.Status, paused bool, findings []vitals.Finding) StreamStatus {
-	isUnknown := slices.ContainsFunc(findings, func(f vitals.Finding) bool { return f.Code == vitals.HealthUnknown })
+	isHealthUnknown := slices.ContainsFunc(findings, func(f vitals.Finding) bool { return f.Code == vitals.HealthUnknown })
 	switch {
 	case !s.State.IsOpen() && rehearsal != nil && rehearsal.State == broadcast.Running:
 		return StreamStatus{Phase: "rehearsal", Level: "idle"}
@@ -82,13 +82,14 @@ func phaseOf(s, rehearsal *broadcast.Status, paused bool, findings []vitals.Find
 		return StreamStatus{Phase: "pausing", Level: "warning"}
 	case paused:
 		return StreamStatus{Phase: "break", Level: "warning"}
-	case s.State == broadcast.Interrupted && isUnknown:
+	case s.State == broadcast.Interrupted && isHealthUnknown:
 		return StreamStatus{Phase: "unreachable", Level: "error"}
 	// The gap is expected: a source is handing over to the fallback, or is returning from a pause.
 	case s.State == broadcast.Interrupted && s.HandsOver:
 		return StreamStatus{Phase: "starting", Level: "warning"}
 	case s.State == broadcast.Interrupted:
 		return StreamStatus{Phase: "interrupted", Level: "error"}
+	// Fallback means that a substitute plays instead of an encoder, and Scheduled that this is planned.
 	case s.Fallback && !s.Scheduled:
 		return StreamStatus{Phase: "fallback", Level: "warning"}
 	case s.Recording.Err != nil:
@@ -116,6 +117,6 @@ func matters(f vitals.Finding, phase string, isFallback bool) bool {
 
 // isReceiving reports whether the encoder has sent anything in the last two seconds.
 func isReceiving(s *broadcast.Status) bool {
-	all := s.Vitals.Samples
+	all := s.Vitals.Samples // one per second
 	return slices.ContainsFunc(all[max(0, len(all)-2):], func(x vitals.Sample) bool { return x.BitRate > 0 })
 }

@@ -74,8 +74,8 @@ type Program struct {
 
 // history is the state of one stream. It is replaced, never modified.
 type history struct {
-	Broadcast string  `json:"broadcast"`
-	Version   int64   `json:"version"` // the history with the higher version wins
+	Broadcast string  `json:"broadcast"` // the session to which the titles belong
+	Version   int64   `json:"version"`   // the history with the higher version wins
 	Current   string  `json:"current"`
 	Recent    []Title `json:"recent"` // newest first
 	Program   Program `json:"program,omitzero"`
@@ -176,7 +176,7 @@ func (s *Store) Get(id media.LiveID) (current string, recent []Title) {
 	if !slices.ContainsFunc(h.Recent, s.isWithdrawn) {
 		return h.Current, h.Recent
 	}
-	if s.isWithdrawn(h.Recent[0]) {
+	if s.isWithdrawn(h.Recent[0]) { // the first recent title is the current one
 		h.Current = ""
 	}
 	return h.Current, slices.DeleteFunc(slices.Clone(h.Recent), s.isWithdrawn)
@@ -198,7 +198,7 @@ func (s *Store) audibleHistory(id media.LiveID) history {
 	if title, ok := s.opts.Delays.Title(id); ok {
 		// Hide the titles that are newer than the one that this node's listeners hear.
 		playing := slices.IndexFunc(h.Recent, func(t Title) bool { return t.Text == title })
-		h.Recent = h.Recent[max(0, playing):]
+		h.Recent = h.Recent[max(0, playing):] // playing is -1 if the title is not listed
 		h = h.withCurrent(title, Track{})
 	} else {
 		h = h.before(s.opts.Delays.Lag(id))

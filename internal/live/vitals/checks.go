@@ -33,9 +33,10 @@ const (
 func (m *Monitor) evaluateSecond() {
 	s := &m.seconds
 	// Read the longest time without a keyframe first, because countIrregular resets it.
-	longest := m.timing.toDuration(m.timing.maxSinceKeyframe)
-	if m.timing.countIrregular(s.current()) {
-		// The frame rate has changed, so the counts of the last few seconds are wrong.
+	longestWithoutKeyframe := m.timing.toDuration(m.timing.maxSinceKeyframe)
+	hasRateChanged := m.timing.countIrregular(s.current())
+	if hasRateChanged {
+		// The counts of the last few seconds were made with the old frame rate, so they are wrong.
 		for n := max(0, s.currentSecond-4); n <= s.currentSecond; n++ {
 			x := s.at(n)
 			x.missingFrames, x.irregular, x.nonMultiple = 0, 0, 0
@@ -49,7 +50,7 @@ func (m *Monitor) evaluateSecond() {
 		return
 	}
 	m.checkFormat()
-	m.checkKeyframes(longest)
+	m.checkKeyframes(longestWithoutKeyframe)
 	m.checkFrames()
 	m.checkTracks()
 	m.checkDropouts()
@@ -63,8 +64,9 @@ func (m *Monitor) secondEnd() time.Duration {
 	return time.Duration(m.seconds.currentSecond+1) * time.Second
 }
 
-// evaluate records whether rule i holds in this second. The values are those of its finding, in
-// the order in which rules[i].values names them.
+// evaluate records in m.conditions[i] whether rule i holds in this second. A condition that holds
+// for long enough becomes active, and is then reported as a finding. The values are those of that
+// finding, in the order in which rules[i].values names them.
 func (m *Monitor) evaluate(i ruleIndex, holds bool, values ...float64) {
 	m.conditions[i].update(&rules[i], holds, m.secondEnd(), values...)
 }
@@ -82,24 +84,25 @@ func (m *Monitor) checkReconnects() {
 	m.conditions[encoderReconnecting].update(&rules[encoderReconnecting], n >= reconnectThreshold, m.now, float64(n))
 }
 
-func (m *Monitor) checkKeyframes(longest time.Duration) {
+func (m *Monitor) checkKeyframes(longestWithoutKeyframe time.Duration) {
 	timing := &m.timing
-	m.evaluate(noKeyframe, longest >= noKeyframeTimeout, longest.Seconds())
-	meanInterval := timing.longKeyframeInterval(m.seconds.currentSecond)
+	m.evaluate(noKeyframe, longestWithoutKeyframe >= noKeyframeTimeout, longestWithoutKeyframe.Seconds())
+	meanInterval := timing.meanLongKeyframeInterval(m.seconds.currentSecond)
 	m.evaluate(keyframeDistance, meanInterval > 0, meanInterval.Seconds())
 }
 
 func (m *Monitor) checkFrames() {
-	t := m.seconds.sum(min(frameSpan, m.connectedSeconds()-warmupSeconds))
-	frameCount := float64(t.frames)
-	isIrregular := float64(t.irregular) > irregularRatio*frameCount
-	hasOddIntervals := float64(t.nonMultiple) > oddRatio*frameCount
-	hasEnoughFrames := t.frames >= frameSpan // at least one per second
-	m.evaluate(frameRateVariable, hasEnoughFrames && isIrregular, m.timing.rate(), percent(t.irregular, t.frames))
-	ratio := float64(t.missingFrames) / max(1, frameCount+float64(t.missingFrames))
-	hasMissingFrames := ratio >= missingRatio && t.lossySeconds >= missingSeconds || ratio >= severeMissingRatio
-	m.evaluate(framesMissing, hasMissingFrames && !hasOddIntervals, float64(t.missingFrames), 100*ratio)
-	m.evaluate(bFrames, t.reorderMillis > maxReorderMillis, float64(t.reorderMillis)/1000)
+	recent := m.seconds.sum(min(frameSpan, m.connectedSeconds()-warmupSeconds))
+	frameCount := float64(recent.frames)
+	isIrregular := float64(recent.irregular) > irregularRatio*frameCount
+	hasOddIntervals := float64(recent.nonMultiple) > oddRatio*frameCount
+	hasEnoughFrames := recent.frames >= frameSpan // at least one per second
+	m.evaluate(frameRateVariable, hasEnoughFrames && isIrregular, m.timing.rate(), percent(recent.irregular, recent.frames))
+	missingShare := float64(recent.missingFrames) / max(1, frameCount+float64(recent.missingFrames))
+	isSpreadLoss := missingShare >= missingRatio && recent.lossySeconds >= missingSeconds
+	hasMissingFrames := isSpreadLoss || missingShare >= severeMissingRatio
+	m.evaluate(framesMissing, hasMissingFrames && !hasOddIntervals, float64(recent.missingFrames), 100*missingShare)
+	m.evaluate(bFrames, recent.reorderMillis > maxReorderMillis, float64(recent.reorderMillis)/1000)
 }
 
 // checkTracks reports video or audio that is missing, unreadable or silent in the last quietSpan
@@ -160,7 +163,8 @@ func (m *Monitor) checkAudioTrack(recent *totals) {
 	silent := recent.audioFrames > 0 && recent.audioBytes < int64(silentFrameBytes*recent.audioFrames)
 	c := &m.conditions[audioSilent]
 	// The silence began quietSpan seconds before the condition first held.
-	isLong := m.delivery.DeadAir || c.active && m.secondEnd()-c.since >= longSilence-quietSpan*time.Second
+	hasLasted := c.active && m.secondEnd()-c.since >= longSilence-quietSpan*time.Second
+	isLong := m.delivery.DeadAir || hasLasted // DeadAir means that the decoded audio has long been silent
 	m.evaluate(audioSilent, !audioAbsent && (silent || m.delivery.DeadAir), boolToFloat(isLong))
 }
 
@@ -170,21 +174,23 @@ func (m *Monitor) checkDropouts() {
 	m.evaluate(audioDropouts, t.audioGapSeconds >= dropoutSeconds, float64(t.audioGaps), missing)
 }
 
+// checkClock reports an encoder whose media time drifts from real time. The drift is positive if
+// media time is ahead, and must exceed a threshold both in milliseconds and in percent.
 func (m *Monitor) checkClock() {
-	ms, ratio, ok := m.seconds.drift(m.run.startSecond)
+	ms, percentage, ok := m.seconds.drift(m.run.startSecond)
 	if !ok {
 		return // keep the previous findings
 	}
-	report := func(i ruleIndex, ms, ratio float64) {
+	report := func(i ruleIndex, ms, percentage float64) {
 		// Halve the thresholds while the finding is active, so that it does not flicker.
 		scale := 1.0
 		if m.conditions[i].active {
 			scale = 0.5
 		}
-		m.evaluate(i, ms >= scale*driftMillis && ratio >= scale*driftPercent, ratio, ms/1000)
+		m.evaluate(i, ms >= scale*driftMillis && percentage >= scale*driftPercent, percentage, ms/1000)
 	}
-	report(clockSlow, -ms, -ratio)
-	report(clockFast, ms, ratio)
+	report(clockSlow, -ms, -percentage)
+	report(clockFast, ms, percentage)
 }
 
 func (m *Monitor) checkBitRate() {

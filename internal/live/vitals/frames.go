@@ -11,7 +11,7 @@ const (
 	intervalSamples = 32
 	// minIntervalSamples is the minimum number of intervals that this computation needs.
 	minIntervalSamples = 8
-	// longKeyframeInterval is the keyframe interval above which the cutter starts segments without
+	// longKeyframeInterval is the keyframe interval above which HLS segments have to start without
 	// a keyframe, plus a tolerance for timestamps rounded to milliseconds.
 	longKeyframeInterval = 2500*time.Millisecond + 20*time.Millisecond
 	// keyframeIntervalSpan is the number of seconds for which a keyframe interval stays relevant.
@@ -20,7 +20,8 @@ const (
 	maxFrameInterval = 500 * time.Millisecond
 )
 
-// frameTiming measures the intervals between video frames and between keyframes, in media time.
+// frameTiming measures the intervals between video frames and between keyframes, in media time. A
+// run is a series of frames with continuous timestamps. The "usual" interval is medianInterval.
 type frameTiming struct {
 	timescale   int64
 	hasPrevious bool  // the run has a previous frame
@@ -28,7 +29,7 @@ type frameTiming struct {
 
 	intervals      [256]uint32 // ring of frame intervals, in ticks
 	count          int         // intervals so far
-	pendingCount   int         // intervals in the current second
+	pendingCount   int         // intervals in the current second, which countIrregular has yet to examine
 	medianInterval uint32      // 0 if not yet known
 
 	sinceKeyframe        int64 // media time since the last keyframe, in ticks
@@ -52,7 +53,7 @@ func (t *frameTiming) begin(timescale uint32) {
 }
 
 // add records a frame that arrived in the given second.
-func (t *frameTiming) add(dts int64, independent bool, second int64) {
+func (t *frameTiming) add(dts int64, isKeyframe bool, second int64) {
 	if t.hasPrevious {
 		d := dts - t.previousDTS
 		t.intervals[t.count%len(t.intervals)] = uint32(min(max(d, 0), 1<<32-1))
@@ -61,13 +62,13 @@ func (t *frameTiming) add(dts int64, independent bool, second int64) {
 		t.sinceKeyframe += d
 	}
 	t.hasPrevious, t.previousDTS = true, dts
-	if !t.started && !independent {
+	if !t.started && !isKeyframe {
 		// Package ingest/normalize has already waited for noKeyframeTimeout before it passed on
-		// this first frame, which is not a keyframe.
+		// this first frame, which is not a keyframe. Count that wait as time without a keyframe.
 		t.sinceKeyframe = int64(noKeyframeTimeout/time.Second) * t.timescale
 	}
 	t.started = true
-	if !independent {
+	if !isKeyframe {
 		t.maxSinceKeyframe = max(t.maxSinceKeyframe, t.sinceKeyframe)
 		return
 	}
@@ -178,12 +179,12 @@ func (t *frameTiming) currentKeyframeInterval() time.Duration {
 	return max(t.lastKeyframeInterval, t.toDuration(t.sinceKeyframe))
 }
 
-// longKeyframeInterval returns the mean of the recent keyframe intervals that were too long, or 0
-// if there were fewer than two.
-func (t *frameTiming) longKeyframeInterval(now int64) time.Duration {
+// meanLongKeyframeInterval returns the mean of the recent keyframe intervals that were too long,
+// or 0 if there were fewer than two.
+func (t *frameTiming) meanLongKeyframeInterval(currentSecond int64) time.Duration {
 	var n, total time.Duration
 	for _, k := range t.keyframeIntervals {
-		if k.length > longKeyframeInterval && now-k.endSecond < keyframeIntervalSpan {
+		if k.length > longKeyframeInterval && currentSecond-k.endSecond < keyframeIntervalSpan {
 			n, total = n+1, total+k.length
 		}
 	}

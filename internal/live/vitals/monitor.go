@@ -59,13 +59,13 @@ type measurements struct {
 }
 
 // runState is the state of the current run: the frames since the last media.Begin, which have the
-// same tracks and continuous timestamps.
+// same tracks and continuous timestamps. A unit is one video or audio frame.
 type runState struct {
 	startSecond int64         // the second in which the run started
 	firstUnitAt time.Duration // when its first unit arrived
 	started     bool          // a unit has arrived
-	open        bool          // a run is in progress
-	late        bool          // the encoder's clock advanced during a pause, so frames are missing
+	open        bool          // Begin has been called, although no unit may have arrived yet
+	hasVideoGap bool          // the video has paused, so the next frame must count the missing ones
 	lastVideoAt time.Duration // when the last video frame arrived, in any run
 
 	video, audio  media.Track // the ID is 0 if there is no such track
@@ -138,7 +138,7 @@ func (m *Monitor) reset() {
 	m.connected = false
 	m.timing, m.collapse, m.run, m.format = frameTiming{}, collapseDetector{}, runState{}, formatState{}
 	m.lateAudio = lateAudio{}
-	for i := range firstDeliveryRule {
+	for i := range firstDeliveryRule { // only the rules before it depend on the encoder
 		// The finding about reconnects spans several connections, so it is kept.
 		if i != encoderReconnecting {
 			m.conditions[i] = condition{}
@@ -158,7 +158,7 @@ func (m *Monitor) Begin(b media.Begin, at time.Time) {
 	// missing frames, unless no video had arrived before it.
 	r := runState{
 		open: true, startSecond: m.seconds.currentSecond, videoExpected: b.VideoExpected,
-		lastVideoAt: m.run.lastVideoAt, late: b.Reason == "late" && m.timing.started,
+		lastVideoAt: m.run.lastVideoAt, hasVideoGap: b.Reason == "late" && m.timing.started,
 	}
 	// Measure the first video track and the first audio track. A track without a timescale is
 	// skipped.
@@ -188,7 +188,7 @@ func (m *Monitor) Unit(u *media.Unit, at time.Time) {
 		// The next real frame counts a long pause as missing frames, and measures no interval across
 		// it. A short one is an interval like any other, as with a variable frame rate.
 		if m.timing.toDuration(u.DTS-m.timing.previousDTS) > maxFrameInterval {
-			r.late, m.timing.hasPrevious, m.timing.hasKeyframe = true, false, false
+			r.hasVideoGap, m.timing.hasPrevious, m.timing.hasKeyframe = true, false, false
 		}
 		return
 	}
@@ -231,9 +231,9 @@ func (m *Monitor) observeVideo(u *media.Unit, s *secondStats) {
 	if u.Independent() {
 		addSaturating(&s.keyframes, 1)
 	}
-	if r.late {
+	if r.hasVideoGap {
 		addSaturating(&s.missingFrames, m.timing.framesLostIn(m.now-r.lastVideoAt))
-		r.late = false
+		r.hasVideoGap = false
 	}
 	r.lastVideoAt = m.now
 	m.timing.add(u.DTS, u.Independent(), m.seconds.currentSecond)
@@ -255,15 +255,15 @@ func (m *Monitor) recordLead(dts int64, timescale uint32, s *secondStats) {
 }
 
 // advance closes the seconds that have ended. Concurrent callers can supply times out of order, so
-// it ignores a time that is earlier than m.now.
+// it ignores a time that is earlier than m.now. m.seconds keeps only the last chartSpan seconds.
 func (m *Monitor) advance(at time.Time) {
 	m.now = max(m.now, at.Sub(m.base))
-	now := int64(m.now / time.Second)
-	if now-m.seconds.currentSecond > 2*chartSpan { // skip the seconds that would not be kept anyway
-		m.seconds = secondRing{currentSecond: now - chartSpan - 1}
+	targetSecond := int64(m.now / time.Second)
+	if targetSecond-m.seconds.currentSecond > 2*chartSpan { // skip the seconds that would not be kept anyway
+		m.seconds = secondRing{currentSecond: targetSecond - chartSpan - 1}
 		m.seconds.advance()
 	}
-	for m.seconds.currentSecond < now {
+	for m.seconds.currentSecond < targetSecond {
 		m.evaluateSecond()
 		m.seconds.advance()
 	}

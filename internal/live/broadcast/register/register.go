@@ -1,6 +1,7 @@
 // Package register implements package broadcast's persistent state in the catalog (the database of
 // videos and channels). That state covers stream keys, the instance's limits, the start and end of
-// each broadcast, and its replay.
+// each broadcast, and its replay. A broadcast is stored as a session. A long one "rolls over" to
+// further sessions, each with its own replay.
 package register
 
 import (
@@ -41,7 +42,7 @@ type Shows interface {
 	broadcast.SourceCuts
 	// Recording reports whether a stream is recording a show. The second result is true if the
 	// recording must roll over now, because a show has started or ended.
-	Recording(context.Context, media.LiveID) (show, over bool, err error)
+	Recording(context.Context, media.LiveID) (isShow, mustRollOver bool, err error)
 	// ReplayName returns the name of a session's replay, or "" for the default.
 	ReplayName(ctx context.Context, session string) string
 	// Finish is called before a session ends, and before ReplayName. It reports whether the replay must
@@ -164,7 +165,7 @@ func (r *Register) toLive(ctx context.Context, v *catalog.Video) (broadcast.Live
 	savesReplay := v.Live.SaveReplay && settings.Replays.Allowed
 	l.Record = savesReplay || settings.Replays.DVR > 0
 	if !savesReplay {
-		l.Keep = settings.Replays.DVR
+		l.Keep = settings.Replays.DVR // retain only enough for rewind; a Keep of 0 retains everything
 	}
 	return l, &settings, nil
 }
@@ -183,7 +184,7 @@ func (r *Register) Begin(ctx context.Context, l *broadcast.Live, session string,
 		MaxUser:  settings.Live.MaxUser,
 		NoReplay: !settings.Replays.Allowed,
 	}
-	if l.Free {
+	if l.Free { // a stream from the configuration file, which is exempt from these limits
 		request.MaxLives, request.MaxUser = catalog.Unlimited, catalog.Unlimited
 	}
 	mark, err := r.currentMark(ctx, l.ID)
@@ -191,7 +192,9 @@ func (r *Register) Begin(ctx context.Context, l *broadcast.Live, session string,
 		return broadcast.OpenBroadcast{}, fmt.Errorf("read the current talk: %w", err)
 	}
 	s, err := r.catalog.BeginSession(ctx, request)
-	if err == nil && s.UUID == session && markID(mark) != l.TalkMark {
+	isRequestedSession := s.UUID == session      // rather than an earlier one that the catalog has resumed
+	hasTalkChanged := markID(mark) != l.TalkMark // since ByKey stored the talk in l
+	if err == nil && isRequestedSession && hasTalkChanged {
 		// The broadcast began without quorum, and the crew has started or finished a talk since.
 		// The session is assigned to the latest talk although it also has earlier media, so its
 		// replay must be private.
@@ -260,8 +263,10 @@ func (r *Register) End(ctx context.Context, session string, outcome broadcast.Ou
 	return nil
 }
 
-// ReplayConflicts implements broadcast.Register. A one-time stream is a single event, so all of it
-// follows the stream's settings.
+// ReplayConflicts implements broadcast.Register. l holds the settings under which media was
+// recorded without quorum. It reports whether that media must stay out of a session (a new one if
+// session is ""), because of the session's talk or replay settings. A one-time stream is a single
+// event, so all of it follows the stream's current settings and never conflicts.
 func (r *Register) ReplayConflicts(ctx context.Context, l *broadcast.Live, session string) (bool, error) {
 	isPrivacyUnknown := l.ReplayPrivacy == 0
 	if isPrivacyUnknown || !l.Permanent {

@@ -81,8 +81,8 @@ func (r *Rollovers) Policy(ctx context.Context, id media.LiveID) (policy broadca
 		policy.Length = DefaultRollover
 	default:
 		policy.Length = DefaultOneOffRollover
-		// Keep a one-off event in one replay for as long as it fits in the total size limit for
-		// replays. v.Published is the time at which the broadcast started.
+		// Keep a one-off event in one replay: raise the size limit from one replay's share to the
+		// total for all replays (0 if unlimited). v.Published is when the broadcast started.
 		if time.Since(r.Register.monotonicTime(v.Published)) < DefaultOneOffRollover {
 			policy.MaxBytes = max(settings.Replays.MaxBytes, 0)
 		}
@@ -173,7 +173,7 @@ func (r *Rollovers) RollOver(ctx context.Context, l *broadcast.Live, split *broa
 
 // withContinuation fills in o.Previous and o.Segment if o follows a rollover. It then also sets
 // o.Start to the start of the whole broadcast, because the duration limit applies to the whole
-// broadcast.
+// broadcast. It also turns recording on if the session's talk requires that.
 func (r *Register) withContinuation(ctx context.Context, o broadcast.OpenBroadcast) (broadcast.OpenBroadcast, error) {
 	continuation, err := r.catalog.Continuation(ctx, o.Session)
 	if err != nil {
@@ -183,7 +183,8 @@ func (r *Register) withContinuation(ctx context.Context, o broadcast.OpenBroadca
 		o.Previous, o.Segment, o.Start = continuation.Previous, continuation.Segment, continuation.FirstStart
 	}
 	o.Start = r.monotonicTime(o.Start)
-	// The recorder keeps running during a talk without a replay, so that the next talk loses nothing.
+	// RollsOver means that the stream saves replays, even if this talk gets none. The recorder then
+	// keeps running, so that the next talk loses nothing.
 	talk, err := r.talk(ctx, o.Session)
 	if talk != nil && talk.RollsOver {
 		o.Live.Record, o.Live.Keep = true, 0 // a Keep of 0 keeps the whole recording

@@ -53,7 +53,8 @@ func (ctl *Controller) Inspect(ctx context.Context, id media.LiveID) (broadcast.
 	s.Playout = nil // the studio shows the stream as it is now, without the safety delay
 	ctx, cancel := context.WithTimeout(ctx, healthTimeout)
 	defer cancel()
-	if !known || s.State != broadcast.Running && s.State != broadcast.Interrupted {
+	isLive := s.State == broadcast.Running || s.State == broadcast.Interrupted
+	if !known || !isLive {
 		s.Vitals.Findings = ctl.latestRejections(ctx, id, s.Vitals.Findings)
 		return s, known
 	}
@@ -87,8 +88,9 @@ func (h *health) copyTo(s *broadcast.Status) {
 	}
 }
 
-// getWithHandOver is like Get. It also sets HandsOver if a break has ended and the encoder still feeds
-// the break's rehearsal, which it leaves at its next keyframe.
+// getWithHandOver is like Get, but also sets HandsOver while an encoder returns from a break. During
+// a break the encoder feeds the stream's rehearsal (its private preview). It moves back only at its
+// next keyframe, and until then the stream looks interrupted.
 func (ctl *Controller) getWithHandOver(id media.LiveID) (broadcast.Status, bool) {
 	s, known := ctl.Get(id)
 	if s.State != broadcast.Interrupted {

@@ -169,12 +169,12 @@ func (ctl *Controller) Expel(id media.LiveID) {
 	_ = ctl.forwardIfRemote(ctx, "expel", id, ctl.Lives.Expel(ctx, id))
 }
 
-// forwardIfRemote forwards a request to the responsible node if err is a RemoteNodeError, and
-// otherwise returns err.
-func (ctl *Controller) forwardIfRemote(ctx context.Context, op string, id media.LiveID, err error) error {
+// forwardIfRemote takes the result of trying op on this node. If that is a RemoteNodeError, it
+// forwards op to the node that the error names. Otherwise it returns localErr.
+func (ctl *Controller) forwardIfRemote(ctx context.Context, op string, id media.LiveID, localErr error) error {
 	var remoteErr broadcast.RemoteNodeError
-	if !errors.As(err, &remoteErr) {
-		return err
+	if !errors.As(localErr, &remoteErr) {
+		return localErr
 	}
 	ctx, cancel := context.WithTimeout(ctx, requestTimeout)
 	defer cancel()
@@ -203,8 +203,8 @@ func (ctl *Controller) Drain(ctx context.Context, node string) error {
 	if err := ctl.awaitDraining(ctx); err != nil {
 		return err
 	}
-	// remaining counts the uncommitted broadcasts and the running ones. It starts at 1 only to
-	// enter the loop.
+	// remaining counts the uncommitted broadcasts (Pending) and those that run on this node. It
+	// starts at 1 only to enter the loop.
 	for remaining := 1; remaining > 0; {
 		remaining = ctl.Pending()
 		for _, s := range ctl.Running() {
