@@ -159,8 +159,8 @@ func Merge(segments []*Segment) *Segment {
 // exceeds target, the audio's own times are used, limited so that the part neither starts before
 // previousEnd nor lasts longer than target.
 func AudioPartSpan(start, length, previousEnd, target time.Duration) (time.Duration, time.Duration) {
-	if n := start + length - previousEnd; n > 0 && n <= target {
-		return previousEnd, n
+	if sincePrevious := start + length - previousEnd; sincePrevious > 0 && sincePrevious <= target {
+		return previousEnd, sincePrevious
 	}
 	return max(start, previousEnd), min(length, target)
 }

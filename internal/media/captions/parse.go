@@ -25,7 +25,11 @@ var (
 	timingLine = regexp.MustCompile(`^` + timestamp + `[\s\pZ]*[-–—][-–— ]*>[\s\pZ]*` + timestamp + `(\s.*)?$`)
 	// looksLikeTiming distinguishes a timing line, valid or not, from text such as "10:30 ->
 	// 11:00".
-	looksLikeTiming = regexp.MustCompile(`^\S*\d[:.,]\d\S*\s*-->\s*(?:\S*\d:|$)|^[-\d ]+:[\d ]+[:.,].*[-–—] ?>|-->\s*\d+:\d+[:.,]\d`)
+	looksLikeTiming = regexp.MustCompile(
+		`^\S*\d[:.,]\d\S*\s*-->\s*(?:\S*\d:|$)|` + // a rough time, "-->", and another time or nothing
+			`^[-\d ]+:[\d ]+[:.,].*[-–—] ?>|` + // a time with at least three fields, and any kind of arrow
+			`-->\s*\d+:\d+[:.,]\d`, // "-->" and a time with at least three fields, anywhere in the line
+	)
 	// strayTiming matches a line that starts with a timestamp. Unless such a line is part of a
 	// cue's text, parse treats it as a timing line whose arrow is missing.
 	strayTiming = regexp.MustCompile(`^\d+:\d+[:.,]\d`)
@@ -49,7 +53,7 @@ func parse(lines []string) (cues []*cue, err error) {
 	for i, line := range lines {
 		line = strings.TrimSpace(line)
 		if line == "" {
-			p.inComment = false
+			p.inMetadata = false
 			continue
 		}
 		if len(line) > maxLineSize {
@@ -65,14 +69,14 @@ func parse(lines []string) (cues []*cue, err error) {
 
 // cueParser is the state that parse keeps from one line to the next.
 type cueParser struct {
-	lines     []string
-	cues      []*cue
-	current   *cue // nil before the first cue and after an invalid one
-	isVTT     bool
-	numbered  bool // a cue number has been seen
-	inComment bool
-	textSize  int // escaping can make text several times larger
-	firstErr  error
+	lines      []string
+	cues       []*cue
+	current    *cue // nil before the first cue and after an invalid one
+	isVTT      bool
+	numbered   bool // a cue number has been seen
+	inMetadata bool // within a WebVTT header, note, style or region
+	textSize   int  // escaping can make text several times larger
+	firstErr   error
 }
 
 // readLine classifies line, which is lines[i] without the surrounding space and is not empty.
@@ -86,11 +90,11 @@ func (p *cueParser) readLine(i int, line string) {
 	isOutsideCue := p.current == nil || p.startsBlockAfterCue(i)
 	switch {
 	case p.isVTT && mayStartMetadata && metadataBlock.MatchString(line):
-		p.inComment = true
+		p.inMetadata = true
 	case isTiming(line):
-		p.inComment = false
+		p.inMetadata = false
 		p.startCue(i, line)
-	case p.inComment: // skip the rest of a header, note, style or region
+	case p.inMetadata: // skip the rest of a header, note, style or region
 	case p.isVTT && startsBlock && timingDistance(p.lines[i:]) == 1: // a cue identifier
 	case cueNumber.MatchString(line) && (startsBlock || p.numbered):
 		// A file that numbers its cues may have omitted the blank line before a number.
@@ -132,8 +136,9 @@ func (p *cueParser) startCue(i int, line string) {
 }
 
 // readDigits reads a line of digits at lines[i]. It is a SubRip cue number if a timing line follows
-// directly, or follows after blank lines while the digits start a block. Otherwise the digits are
-// text, such as a year, unless they start a block for which no cue is waiting.
+// directly, or follows after blank lines while the digits start a block. Digits that start a block
+// after a finished cue are a cue number whose timing line is missing. Other digits are text, such
+// as a year.
 func (p *cueParser) readDigits(i int, line string) {
 	distance := timingDistance(p.lines[i:])
 	switch {

@@ -42,11 +42,12 @@ func (a alignment) paired(i, j int) int {
 	return a.score(i+1, j+1) - 1
 }
 
-// sources returns the index in old of each word in next, up to the last word that has stayed. The new
-// screen begins at old[start].
+// sources returns the index in old of each word in next, up to the last word that has stayed. An
+// inserted word gets the index of the old word after it. The new screen begins at old[start].
 func (a alignment) sources(start int) (all []int) {
 	// Follow the best path through the table. Stop once it scores no better than removing all
-	// remaining old words, because no further word matches usefully.
+	// remaining old words (i-len(a.old)), because no further word matches usefully. The position in
+	// next is len(all).
 	for i := start; a.score(i, len(all)) > i-len(a.old); {
 		switch j := len(all); a.score(i, j) {
 		case a.paired(i, j): // next[j] keeps or replaces old[i]
@@ -92,7 +93,8 @@ func similarity(old, next []word) float64 {
 	for _, w := range next {
 		for _, r := range w.plain {
 			// Update the row of the Levenshtein table in place. diagonal is the previous row's
-			// value one column to the left, and becomes the cost of pairing the two letters.
+			// value one column to the left, and becomes the cost of pairing the two letters. The two
+			// other terms of the minimum are the costs of skipping either letter.
 			diagonal := distances[0]
 			distances[0]++
 			for i, letter := range letters {

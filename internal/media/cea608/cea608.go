@@ -54,11 +54,11 @@ const (
 // Decoder decodes the byte pairs of field 1. The zero value is ready to use.
 type Decoder struct {
 	mode         mode
-	captioning   bool // false before the first command, and during the text service
-	otherChannel bool
-	lastControl  [2]byte
+	captioning   bool       // false before the first command, and while the source sends text that is not captions
+	otherChannel bool       // the latest control code was for channel CC2
+	lastControl  [2]byte    // the previous pair, if it was a control code that may be repeated
 	rows         [15][]rune // the pop-on caption that is being composed, or else the screen
-	row          int
+	row          int        // index of the cursor's row
 	// repainted has a bit for each row on the screen that the source has begun to write again.
 	repainted uint16
 	// spaced is set if a space has ended a word. An extended character may still replace the space.
@@ -274,7 +274,7 @@ func (d *Decoder) endWord() {
 	}
 }
 
-// finishText outputs all changes on the screen.
+// finishText outputs all changes on the screen. Unlike endWord, it also ends a repainting.
 func (d *Decoder) finishText() {
 	if d.repainted != 0 {
 		d.repainted = 0

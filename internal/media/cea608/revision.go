@@ -36,17 +36,18 @@ func (t *transcript) findStart(next []word, wasFinal bool) (start int, ok bool) 
 	// Try the best-fitting start first, and then the start of the last screen (no scrolling).
 	for _, start := range []int{t.bestStart(a), t.screen} {
 		r := revision{
-			old:      t.words[start:],
-			next:     next,
-			alike:    similarity(t.words[start:], next),
-			scrolled: start != t.screen,
-			isFull:   t.words[start].startsRow && countRows(next) >= max(2, countRows(t.words[t.screen:])),
-			wasFinal: wasFinal,
+			old:       t.words[start:],
+			next:      next,
+			alike:     similarity(t.words[start:], next),
+			scrolled:  start != t.screen,
+			keepsRows: t.words[start].startsRow && countRows(next) >= max(2, countRows(t.words[t.screen:])),
+			wasFinal:  wasFinal,
 		}
-		r.words, r.letters = a.overlap(start)
-		// A positive growth means that the source behaves like speech recognition, so a looser test
-		// applies too.
-		if r.isLikely() || t.growth > 0 && r.isLikelyFromRecognizer() {
+		r.keptWords, r.keptLetters = a.overlap(start)
+		// If recent screens have continued each other, the source behaves like speech recognition,
+		// so a looser test applies too.
+		isRecognizer := t.growth > 0
+		if r.isLikely() || isRecognizer && r.isLikelyFromRecognizer() {
 			return start, true
 		}
 	}
@@ -57,7 +58,7 @@ func (t *transcript) findStart(next []word, wasFinal bool) (start int, ok bool) 
 // then adds words. It returns the index in t.words of the first repeated word. If several indexes
 // fit, it chooses the earliest, so that words which the speaker really said twice are not lost.
 func (t *transcript) findUnchanged(next []word) (start int, ok bool) {
-	isFull := countRows(next) >= countRows(t.words[t.screen:])
+	hasAsManyRows := countRows(next) >= countRows(t.words[t.screen:])
 	for start := t.screen; start < len(t.words); start++ {
 		kept := t.words[start:]
 		if !kept[0].startsRow || len(kept) >= len(next) || !slices.EqualFunc(kept, next[:len(kept)], sameText) {
@@ -65,8 +66,8 @@ func (t *transcript) findUnchanged(next []word) (start int, ok bool) {
 		}
 		// Accept a scrolled screen only if it has not lost rows, and a kept row is still a row of
 		// its own, that is, the kept words and the first new word span several rows.
-		keepsRow := countRows(next[:len(kept)+1]) > 1
-		if start == t.screen || isFull && keepsRow {
+		spansRows := countRows(next[:len(kept)+1]) > 1
+		if start == t.screen || hasAsManyRows && spansRows {
 			return start, true
 		}
 	}
@@ -109,39 +110,39 @@ func (t *transcript) bestStart(a alignment) int {
 
 // revision is the guess that a screen is a later version of the last words.
 type revision struct {
-	old, next      []word
-	words, letters int     // how many words of old are unchanged in next, and their letters
-	alike          float64 // the share of old's letters with which next begins, from 0 to 1
-	scrolled       bool
-	isFull         bool // the new screen begins with an old row, and has no fewer rows than the last one
-	wasFinal       bool // the last screen stayed for long
+	old, next              []word
+	keptWords, keptLetters int     // how many words of old are unchanged in next, and their letters
+	alike                  float64 // the share of old's letters with which next begins, from 0 to 1
+	scrolled               bool
+	keepsRows              bool // the new screen begins with an old row, and has no fewer rows than the last one
+	wasFinal               bool // the last screen stayed for long
 }
 
 func (r *revision) grew() bool { return len(r.next) > len(r.old) }
 
-// isLong reports whether the screens have more text in common than two separate captions are likely
-// to have.
-func (r *revision) isLong() bool { return r.words >= 5 || r.letters >= 20 }
+// hasLongOverlap reports whether the screens have more text in common than two separate captions
+// are likely to have.
+func (r *revision) hasLongOverlap() bool { return r.keptWords >= 5 || r.keptLetters >= 20 }
 
-// isLate reports whether the revision would change text that is final.
+// changesFinalText reports whether the revision would change text that is final.
 // Only adding words after the unchanged old text does not count as a change.
-func (r *revision) isLate() bool { return r.wasFinal && (r.alike < 1 || !r.grew()) }
+func (r *revision) changesFinalText() bool { return r.wasFinal && (r.alike < 1 || !r.grew()) }
 
 // isLikelyFromRecognizer reports whether the new screen is probably a revision, given that the
 // source behaves like speech recognition. Such a source begins each new sentence with only a few
 // words, so a long screen that resembles the old text is rarely a separate caption.
 func (r *revision) isLikelyFromRecognizer() bool {
-	keepsHalf := 2*r.words >= len(r.old)
+	keepsHalf := 2*r.keptWords >= len(r.old)
 	switch {
 	// A long overlap is accepted even if it changes final text.
-	case r.isLong() && (keepsHalf || r.alike > roughlyAlike):
+	case r.hasLongOverlap() && (keepsHalf || r.alike > roughlyAlike):
 		return true
-	case r.isLate():
+	case r.changesFinalText():
 		return false
 	case r.scrolled:
 		// After scrolling, only part of the old text is compared, and could match by chance.
 		// Require a screen that has kept its rows, or new words after a substantial overlap.
-		isEnough := r.isFull || r.grew() && (r.words >= 3 || r.letters >= 10)
+		isEnough := r.keepsRows || r.grew() && (r.keptWords >= 3 || r.keptLetters >= 10)
 		return isEnough && (keepsHalf || r.alike > mostlyAlike)
 	case endsSentence(r.old):
 		// A finished sentence is revised only by a close match that adds words or ends a sentence
@@ -160,10 +161,10 @@ func (r *revision) isLikelyFromRecognizer() bool {
 // suits prepared captions and lyrics, where consecutive captions can be similar and yet separate.
 func (r *revision) isLikely() bool {
 	switch {
-	case r.isLate():
+	case r.changesFinalText():
 		return false
 	case r.scrolled:
-		return r.isLong() && r.alike > mostlyAlike && (r.grew() || !endsSentence(r.old))
+		return r.hasLongOverlap() && r.alike > mostlyAlike && (r.grew() || !endsSentence(r.old))
 	case r.changesNumber():
 		return false
 	case len(r.old) == 1:

@@ -118,15 +118,16 @@ func (t *transcript) replace(start int, next []word) {
 		}
 	}
 	t.words, t.screen = slices.Concat(old[:start], next), start
-	// Line breaks are kept only if no earlier words exist, so that the piece is a whole caption.
-	p := Piece{ID: t.lastID + 1, Text: join(next[len(sources):], len(old) == 0)}
+	isWholeCaption := len(old) == 0 // only then does the piece keep its line breaks
+	p := Piece{ID: t.lastID + 1, Text: join(next[len(sources):], isWholeCaption)}
 	// Visit each earlier piece once, and add a correction if its words have changed.
 	for i, w := range old {
 		if i > 0 && old[i-1].piece == w.piece {
 			continue
 		}
-		if now := inPiece(t.words, w.piece); !slices.EqualFunc(inPiece(old, w.piece), now, sameText) {
-			p.Corrections = append(p.Corrections, Correction{ID: w.piece, Text: join(now, false)})
+		if revised := inPiece(t.words, w.piece); !slices.EqualFunc(inPiece(old, w.piece), revised, sameText) {
+			const keepRows = false
+			p.Corrections = append(p.Corrections, Correction{ID: w.piece, Text: join(revised, keepRows)})
 		}
 	}
 	if p.Text != "" || p.Corrections != nil {

@@ -86,13 +86,13 @@ func DecodeLines(data []byte, lang string) (lines []string, badLine int) {
 		return strings.Split(text, "\n"), 0
 	}
 	lines = strings.Split(text, "\n")
-	firstInvalidLine, nonASCIICount := 0, 0
+	firstInvalidLine, nonASCIILines := 0, 0
 	for i, line := range lines {
 		if firstInvalidLine == 0 && !utf8.ValidString(line) {
 			firstInvalidLine = i + 1
 		}
 		if !isASCII(line) {
-			nonASCIICount++
+			nonASCIILines++
 		}
 	}
 	// Start with a fallback that marks the invalid bytes. Its count is higher than any real one, so
@@ -105,7 +105,7 @@ func DecodeLines(data []byte, lang string) (lines []string, badLine int) {
 		}
 	}
 	// Reject the result if more than a tenth of the non-ASCII lines look garbled.
-	if fewestGarbled*10 > nonASCIICount {
+	if fewestGarbled*10 > nonASCIILines {
 		return best, firstInvalidLine
 	}
 	return best, 0
@@ -119,8 +119,8 @@ func DecodeLines(data []byte, lang string) (lines []string, badLine int) {
 // line that is nearly valid only the invalid bytes are decoded with enc.
 func decodeLegacy(enc encoding.Encoding, lines []string, preferUTF8 bool) (decoded []string, garbledLines int, ok bool) {
 	for _, line := range lines {
-		valid := utf8.ValidString(line)
-		if isASCII(line) || valid && preferUTF8 {
+		isUTF8 := utf8.ValidString(line)
+		if isASCII(line) || isUTF8 && preferUTF8 {
 			decoded = append(decoded, line)
 			continue
 		}
@@ -128,11 +128,11 @@ func decodeLegacy(enc encoding.Encoding, lines []string, preferUTF8 bool) (decod
 		if preferUTF8 && mostlyUTF8(line) {
 			text = decodeStrayBytes(enc, line)
 		}
-		switch invalid, garbled := undecodable.MatchString(text), mojibake.MatchString(text); {
-		case valid && (invalid || garbled):
+		switch invalidInEnc, garbled := undecodable.MatchString(text), mojibake.MatchString(text); {
+		case isUTF8 && (invalidInEnc || garbled):
 			// The line is valid UTF-8 and reads badly in enc, so keep it as it is.
 			text = line
-		case invalid:
+		case invalidInEnc:
 			return nil, 0, false
 		case garbled:
 			garbledLines++

@@ -56,6 +56,8 @@ var (
 	latinWord   = regexp.MustCompile(`[A-Za-z][^[:ascii:]]|[^[:ascii:]][A-Za-z]`)
 	foreignWord = regexp.MustCompile(`[^[:ascii:]]{2}`)
 	// unusualSpelling matches Western letters where they more likely stand for those of other code pages.
+	// Each alternative is a spelling that is rare in Western languages. For example, a final "æ" is
+	// usually the Polish "ć", and "è" before "a" the Czech "č". \PL is any character but a letter.
 	unusualSpelling = regexp.MustCompile(`(?i)[æêãõ](\PL|$)|(^|\PL)è\pL|è[aiouk]|ì\pL|œ[^ui]|ñ[^aeiouáéíóú]|ê[bdk]|ã[^oes]|õ[^e]|ø[ií]|` +
 		`iê[^n]|èe|[aeiou]è(\PL|$)|ç[b-df-hj-np-tv-z]|[b-df-hj-np-tv-z][ëï]|[âî](\PL|$)|(^|\PL)ð|î[bdgjksvz]|\pLþ`)
 	// turkishSpelling matches Icelandic letters where only misread Turkish has them.
@@ -139,7 +141,7 @@ func codePageOfMostWords(raw string) *charmap.Charmap {
 		}
 		return count
 	}
-	best, fewest := charmap.Windows1252, implausible(charmap.Windows1252)/2
+	best, fewest := charmap.Windows1252, implausible(charmap.Windows1252)/2 // halved to favor Windows-1252
 	for _, page := range codePages {
 		if count := implausible(page); count < fewest {
 			best, fewest = page, count

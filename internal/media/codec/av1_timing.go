@@ -28,7 +28,8 @@ func withoutAV1Timing(header []byte) []byte {
 	delayBits := 0    // bit length of each buffer delay; 0 without a decoder model
 	if read(1) == 1 { // timing_info_present_flag
 		read(64)          // num_units_in_display_tick and time_scale
-		if read(1) == 1 { // equal_picture_interval, followed by a uvlc
+		if read(1) == 1 { // equal_picture_interval
+			// Skip a variable-length number: n zeros, a one, and n more bits.
 			zeros := 0
 			for zeros < 32 && read(1) == 0 {
 				zeros++

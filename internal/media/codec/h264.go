@@ -15,10 +15,10 @@ import (
 )
 
 const (
-	// maxParameterSets limits the total bytes of parameter sets, which are kept per stream and
-	// written to every init segment. Real parameter sets have tens of bytes, and the syntax allows
-	// about 2 KB each.
-	maxParameterSets = 64 << 10
+	// maxParameterSetBytes limits the total bytes of parameter sets, which are kept per stream
+	// and written to every init segment. Real parameter sets have tens of bytes, and the syntax
+	// allows about 2 KB each.
+	maxParameterSetBytes = 64 << 10
 	// maxSPS and maxPPS are the counts that an avcC record can hold.
 	maxSPS, maxPPS = 31, 255
 	// maxMacroblocks bounds the width and the height of a picture, in macroblocks of 16 pixels: no
@@ -116,7 +116,7 @@ func checkH264Sets(sps, pps [][]byte) error {
 			return fmt.Errorf("%w: invalid PPS (NAL unit type %d)", ErrH264Config, nalType(p))
 		}
 	}
-	if total > maxParameterSets {
+	if total > maxParameterSetBytes {
 		return fmt.Errorf("%w: parameter sets too large (%d bytes)", ErrH264Config, total)
 	}
 	return nil

@@ -49,7 +49,7 @@ func nalType(nal []byte) byte {
 func (c *H264) Access(data []byte) (media.ParsedUnit, error) {
 	var (
 		access     media.ParsedUnit
-		sets       h264Sets
+		newSets    h264Sets // parameter sets that c does not have yet
 		kept       keptUnits
 		hasPicture bool
 	)
@@ -66,11 +66,11 @@ func (c *H264) Access(data []byte) (media.ParsedUnit, error) {
 		case t == nalSEI:
 			access.Recovery = access.Recovery || hasRecoveryPoint(nal)
 		case t == nalSPS && !containsSet(c.sps, nal):
-			sets.sps = append(sets.sps, nal)
+			newSets.sps = append(newSets.sps, nal)
 		case t == nalPPS && !containsSet(c.pps, nal):
-			sets.pps = append(sets.pps, nal)
+			newSets.pps = append(newSets.pps, nal)
 		}
-		if len(sets.sps) > maxSPS || len(sets.pps) > maxPPS {
+		if len(newSets.sps) > maxSPS || len(newSets.pps) > maxPPS {
 			return media.ParsedUnit{}, fmt.Errorf("%w: too many parameter sets", ErrH264Unit)
 		}
 		if belongsInSample(nal) {
@@ -78,9 +78,9 @@ func (c *H264) Access(data []byte) (media.ParsedUnit, error) {
 		}
 		pos = end
 	}
-	active := c
-	if len(sets.sps)+len(sets.pps) > 0 {
-		next, err := c.withNewSets(data, sets)
+	active := c // the parameters that apply to this unit
+	if len(newSets.sps)+len(newSets.pps) > 0 {
+		next, err := c.withNewSets(data, newSets)
 		if err != nil {
 			return media.ParsedUnit{}, err
 		}
@@ -89,7 +89,7 @@ func (c *H264) Access(data []byte) (media.ParsedUnit, error) {
 	switch {
 	case !hasPicture:
 		access.Key, access.Recovery = false, false
-	case len(active.extraSets) > 0 && (access.Key || access.Recovery):
+	case len(active.extraSets) > 0 && (access.Key || access.Recovery): // prepend the sets that the init segment lacks
 		payload := slices.Grow(slices.Clone(active.extraSets), kept.size)
 		access.Payload = append(payload, copyKept(data, kept.size)...)
 	case kept.needsCopy:

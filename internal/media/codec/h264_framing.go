@@ -41,17 +41,15 @@ func (f *H264Framer) Reframe(data []byte) []byte { return f.reframe(data, isH264
 // reframe implements Reframe for both H.264 and H.265. The function argument reports whether a byte
 // slice starts with a valid NAL unit header.
 func (f *framing) reframe(data []byte, isNAL func([]byte) bool) []byte {
-	// valid means that data can be read as length-prefixed units, and nested that one of those
-	// units contains a start code.
-	valid, nested := checkLengths(data)
+	hasValidLengths, hasNestedStartCode := checkLengths(data)
 	switch {
-	case !HasStartCode(data):
-		f.sawLengths = f.sawLengths || valid
-	case f.sawLengths && (valid || bytes.HasPrefix(data, startCode)):
+	case !HasStartCode(data): // data is not Annex B
+		f.sawLengths = f.sawLengths || hasValidLengths
+	case f.sawLengths && (hasValidLengths || bytes.HasPrefix(data, startCode)):
 		// The stream has used length prefixes before, so the apparent start code is taken as a
 		// length. That holds if the lengths add up, or if data starts with 00 00 01, as a length of
 		// 256 to 511 does.
-	case f.sawAnnexB || !valid:
+	case f.sawAnnexB || !hasValidLengths:
 		// Read data as Annex B, because earlier units were, or because it has no valid lengths. The
 		// 16 spare bytes allow for lengths being longer than start codes.
 		if out, ok := appendAnnexB(make([]byte, 0, len(data)+16), data, isNAL); ok {
@@ -60,7 +58,7 @@ func (f *framing) reframe(data []byte, isNAL func([]byte) bool) []byte {
 		}
 	}
 	// The only case left to repair is Annex B data inside a length-prefixed unit.
-	if !valid || !nested {
+	if !hasValidLengths || !hasNestedStartCode {
 		return data
 	}
 	out := make([]byte, 0, len(data)+16)
@@ -78,6 +76,7 @@ func (f *framing) reframe(data []byte, isNAL func([]byte) bool) []byte {
 // sequence header. It returns nil until it has seen a usable SPS and PPS, which may arrive in
 // different access units.
 func (f *H264Framer) Parameters(data []byte) *H264 {
+	// The sets of a kind in this access unit replace those that f holds from earlier ones.
 	var found h264Sets
 	for nal := range nalUnits(data) {
 		switch t := nalType(nal); {

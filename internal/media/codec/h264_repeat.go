@@ -97,7 +97,8 @@ func (c *H264) supportsRepeats() bool {
 // stream uses field pictures, slice groups, several SPSs or picture order count type 1.
 func (r *H264Repeater) Frame() []byte {
 	if r.frame == nil {
-		r.frame = r.build(false)
+		const isReference = false
+		r.frame = r.build(isReference)
 	}
 	return r.frame
 }
@@ -105,7 +106,8 @@ func (r *H264Repeater) Frame() []byte {
 // NextReference is like Frame, but returns a reference frame with its own number and order count. A
 // series of these follows the standard, but the encoder's frames can resume only at a keyframe.
 func (r *H264Repeater) NextReference() []byte {
-	frame := r.build(true)
+	const isReference = true
+	frame := r.build(isReference)
 	r.Observe(r.codec, frame)
 	return frame
 }
@@ -161,8 +163,8 @@ func (r *H264Repeater) writeSliceHeader(w *syntaxWriter, pps ppsFields, isRefere
 	w.u(1, 1) // num_ref_idx_active_override_flag
 	w.ue(0)   // num_ref_idx_l0_active_minus1
 
-	// With a B-pyramid the default reference is not the last frame shown, so select the reference
-	// frame explicitly.
+	// If B-frames serve as references, the default reference is not the last frame shown. So select
+	// the source explicitly, by its distance from this frame's number (r.frameNum+1), minus 1.
 	w.u(1, 1)                                              // ref_pic_list_modification_flag_l0
 	w.ue(0)                                                // modification_of_pic_nums_idc: subtract
 	w.ue((r.frameNum - r.sourceNum) % (1 << frameNumBits)) // abs_diff_pic_num_minus1
@@ -186,8 +188,11 @@ func (r *H264Repeater) writeSliceHeader(w *syntaxWriter, pps ppsFields, isRefere
 	}
 }
 
-// skipRanges holds rangeTabLPS (ITU-T H.264, table 9-44) for states 44 to 62. With cabac_init_idc 2
-// and QP 51, mb_skip_flag starts in state 44 with 1 as its most probable symbol.
+// CABAC, H.264's arithmetic coder, narrows an interval for each symbol that it encodes. skipRanges
+// gives the amount for a skipped macroblock, by the interval's width (row) and the coder's state.
+//
+// It holds rangeTabLPS (ITU-T H.264, table 9-44) for states 44 to 62. With cabac_init_idc 2 and
+// QP 51, mb_skip_flag starts in state 44 with 1 as its most probable symbol.
 var skipRanges = [4][19]uint32{
 	{14, 14, 13, 12, 12, 11, 11, 10, 10, 9, 9, 8, 8, 7, 7, 7, 6, 6, 6},
 	{18, 17, 16, 15, 14, 14, 13, 12, 12, 11, 11, 10, 9, 9, 9, 8, 8, 7, 7},
@@ -212,7 +217,8 @@ func writeCABACSkips(w *syntaxWriter, macroblocks uint32, macroblockPairs bool) 
 		// Bits 6 and 7 of the width select the row. Each skip advances the state up to the last
 		// column.
 		narrow(skipRanges[intervalWidth>>6&3][min(i, 18)]) // mb_skip_flag = 1
-		if i < macroblocks-1 && (!macroblockPairs || i%2 == 1) {
+		hasEndFlag := !macroblockPairs || i%2 == 1         // a pair has one flag, after its second macroblock
+		if i < macroblocks-1 && hasEndFlag {
 			narrow(2) // end_of_slice_flag = 0
 		}
 	}

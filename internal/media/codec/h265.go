@@ -109,7 +109,7 @@ func newH265(sets h265Sets) (*H265, error) {
 		for _, nal := range list {
 			total += 5 + len(nal) // at most 5 bytes of array header and length in the hvcC record
 		}
-		if len(list) > maxH265Sets || total > maxParameterSets {
+		if len(list) > maxH265Sets || total > maxParameterSetBytes {
 			return nil, fmt.Errorf("%w: parameter sets too many or too large", ErrH265Config)
 		}
 		c.sets[i] = cloneAll(list)
@@ -130,7 +130,7 @@ func newH265(sets h265Sets) (*H265, error) {
 
 // encodeHVCC writes the hvcC record, so that equal parameters have equal records.
 func (c *H265) encodeHVCC() []byte {
-	// The record starts with the 12 bytes of general profile, tier and level in the SPS.
+	// The record starts with version 1, and the 12 bytes of general profile, tier and level in the SPS.
 	b, sps := []byte{1}, rbspReader{data: c.entry.SPS[2:]} // without the 2-byte NAL header
 	sps.next()                                             // skip the byte with the VPS ID and the number of sub-layers
 	for range 12 {
@@ -171,8 +171,12 @@ func (c *H265) RFC6381() string {
 	// compatibility flags, bytes 6 to 11 the constraint flags, and byte 12 the level.
 	b := c.config
 	var s strings.Builder
-	fmt.Fprintf(&s, "hvc1.%s%d.%X.%c%d", [...]string{"", "A", "B", "C"}[b[1]>>6], b[1]&31,
-		bits.Reverse32(binary.BigEndian.Uint32(b[2:])), "LH"[b[1]>>5&1], b[12])
+	profileSpace := [...]string{"", "A", "B", "C"}[b[1]>>6]
+	tier := "LH"[b[1]>>5&1]
+	profile := b[1] & 31
+	compatibility := bits.Reverse32(binary.BigEndian.Uint32(b[2:]))
+	level := b[12]
+	fmt.Fprintf(&s, "hvc1.%s%d.%X.%c%d", profileSpace, profile, compatibility, tier, level)
 	// The string omits trailing constraint bytes that are zero, but keeps at least one byte.
 	constraints := b[6:12]
 	for len(constraints) > 1 && constraints[len(constraints)-1] == 0 {

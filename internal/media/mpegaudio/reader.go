@@ -46,7 +46,8 @@ func (r *Reader) Next() (Header, []byte, error) {
 		h, ok := ParseHeader(b)
 		// Skip one byte unless a whole frame starts here. Junk can look like a header, so a frame
 		// whose format differs from the previous frame must be confirmed by those that follow.
-		if !ok || len(r.peek(h.Size)) < h.Size || h.Format != r.format && !r.confirm(h) {
+		isNewFormat := h.Format != r.format
+		if !ok || len(r.peek(h.Size)) < h.Size || isNewFormat && !r.confirm(h) {
 			r.format = Format{}
 			r.discard(1)
 			junk++

@@ -84,10 +84,10 @@ func (t *fillerTrack) findAudioEnd(segment []byte) {
 			}
 		}
 	}
-	access, err := t.Codec.Access(last.Payload)
+	parsed, err := t.Codec.Access(last.Payload)
 	end := last.DTS + t.Codec.FrameTicks(t.Timescale)
-	if access.Samples > 0 { // Opus frames vary in length, so use this frame's own
-		end = last.DTS + access.Samples
+	if parsed.Samples > 0 { // Opus frames vary in length, so use this frame's own
+		end = last.DTS + parsed.Samples
 	}
 	isWithinSecond := max(end-t.end, t.end-end) < int64(t.Timescale)
 	// If the frame could not be parsed, t.end stays at the end of the segment.

@@ -94,8 +94,8 @@ func (w *tsWriter) writeTable(pid uint16, tableID byte, body ...byte) {
 	const pointerField = 0
 	payload := append([]byte{pointerField}, section...)
 	payload = binary.BigEndian.AppendUint32(payload, sectionCRC(section))
-	// The table starts in this packet, which is the first on its PID and so has counter 0.
-	w.writePacket(pid, true, 0, []byte{discontinuityFlag}, payload)
+	const startsTable, counter = true, 0 // this packet is the first on its PID
+	w.writePacket(pid, startsTable, counter, []byte{discontinuityFlag}, payload)
 }
 
 // sectionCRC returns a section's CRC-32 (annex A). hash/crc32 has only the reflected form.
@@ -129,12 +129,14 @@ func (w *tsWriter) writePES(pts uint64, frames []byte) {
 		adaptation[0] |= discontinuityFlag
 	}
 	for ; len(payload) > 0; adaptation = nil {
-		payload = w.writePacket(audioPID, adaptation != nil, w.packets, adaptation, payload)
+		startsPES := adaptation != nil
+		payload = w.writePacket(audioPID, startsPES, w.packets, adaptation, payload)
 		w.packets++
 	}
 }
 
-// writePacket writes one transport packet, and returns the payload that did not fit.
+// writePacket writes one transport packet, and returns the payload that did not fit. start says
+// that a table or a PES packet begins in it, and counter numbers the packets of its PID.
 func (w *tsWriter) writePacket(pid uint16, start bool, counter int, adaptation, payload []byte) (rest []byte) {
 	if start {
 		pid |= 0x4000 // payload_unit_start_indicator
@@ -146,7 +148,7 @@ func (w *tsWriter) writePacket(pid uint16, start bool, counter int, adaptation, 
 	// field.
 	if adaptation != nil || len(payload) < room {
 		w.out[len(w.out)-1] |= hasAdaptation
-		length := max(len(adaptation), room-1-len(payload))
+		length := max(len(adaptation), room-1-len(payload)) // of the field, without its own length byte
 		if adaptation == nil && length > 0 {
 			adaptation = []byte{0} // no flags, only stuffing
 		}
