@@ -112,10 +112,11 @@ func furthestFailure(previous, latest error) error {
 // dialURL opens a WebSocket to u, performs the cluster's own ("inner") TLS handshake inside it, and
 // starts multiplexing streams on the result.
 func dialURL(ctx context.Context, u string, config *tls.Config, limits Limits) (Conn, error) {
-	// The socket is closed when this function returns or ctx ends, unless keep is called first.
+	// The socket is closed when this function returns or ctx ends, unless stopAutoClose is
+	// called first.
 	ctx, cancel := context.WithCancel(ctx)
 	defer cancel()
-	var keep func() bool
+	var stopAutoClose func() bool
 	raw := &cappedConn{remaining: maxUntrustedBytes}
 	dialer := websocket.Dialer{
 		WriteBufferSize: maxMessageSize,
@@ -127,7 +128,7 @@ func dialURL(ctx context.Context, u string, config *tls.Config, limits Limits) (
 			if raw.Conn, err = new(net.Dialer).DialContext(ctx, network, address); err != nil {
 				return nil, err
 			}
-			keep = context.AfterFunc(ctx, func() { _ = raw.Close() })
+			stopAutoClose = context.AfterFunc(ctx, func() { _ = raw.Close() })
 			return raw, nil
 		},
 	}
@@ -154,7 +155,7 @@ func dialURL(ctx context.Context, u string, config *tls.Config, limits Limits) (
 		return nil, errors.Join(err, ctx.Err())
 	}
 	// Keep the socket open beyond this call. That fails if ctx has already closed it.
-	if !keep() {
+	if !stopAutoClose() {
 		return nil, ctx.Err()
 	}
 	return c, nil

@@ -172,6 +172,7 @@ func handleAction[In any](call func(context.Context, In) error) http.HandlerFunc
 func (s *Server) nodeAction(w http.ResponseWriter, r *http.Request) {
 	node := r.PathValue("node")
 	var err error
+	const startDrain, endDrain = true, false
 	switch action := r.PathValue("act"); action {
 	case "promote":
 		err = s.node.Promote(r.Context(), node)
@@ -180,9 +181,9 @@ func (s *Server) nodeAction(w http.ResponseWriter, r *http.Request) {
 	case "force-remove":
 		err = s.node.ForceRemove(r.Context(), node)
 	case "drain":
-		err = s.node.Drain(r.Context(), node, true)
+		err = s.node.Drain(r.Context(), node, startDrain)
 	case "undrain":
-		err = s.node.Drain(r.Context(), node, false)
+		err = s.node.Drain(r.Context(), node, endDrain)
 	default:
 		err = fmt.Errorf("the running node does not support %q; restart it if you have upgraded Shoal", action)
 	}
@@ -196,7 +197,7 @@ func (s *Server) backup(w http.ResponseWriter, r *http.Request) {
 	out := &startedWriter{ResponseWriter: w}
 	var err error
 	if query := r.URL.Query(); query.Get("noMusic") == "true" {
-		err = s.node.BackupState(r.Context(), out)
+		err = s.node.BackupState(r.Context(), out) // without any media; Backup always includes the music
 	} else {
 		err = s.node.Backup(r.Context(), out, query.Get("recordings") == "true")
 	}

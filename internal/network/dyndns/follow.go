@@ -17,7 +17,9 @@ const (
 	// unchanged address get an account blocked.
 	refreshInterval = 28 * 24 * time.Hour
 	// minRetryDelay is short, because a board may start before its network and clock.
-	minRetryDelay      = 5 * time.Second
+	minRetryDelay = 5 * time.Second
+	// rejectedRetryDelay applies after ErrRejected, which means a wrong name or wrong credentials, and
+	// after ErrRefused, which means that the service declines only this request.
 	rejectedRetryDelay = 24 * time.Hour
 
 	// An update that has no effect within confirmTimeout is reported, and repeated after
@@ -59,10 +61,9 @@ func (c *Client) Follow(
 
 // follower is the state of Follow between its checks.
 //
-// An update passes three stages. It is "sent" once the DNS service has answered the request, with
-// success or a refusal. It is "confirmed" once a DNS look-up has shown the address. It becomes
-// "last" once confirm has no objection, which includes the cases in which no look-up is needed or
-// possible.
+// An update is stored in sent once the DNS service has answered the request, with success or a
+// refusal. It is copied to last once it counts as working: a DNS look-up has shown the address, or
+// no look-up is needed or possible (see confirm).
 type follower struct {
 	client  *Client
 	host    string
@@ -134,7 +135,7 @@ func (f *follower) update(ctx context.Context, addr netip.Addr) error {
 // the look-up if an earlier one has confirmed the latest update. It also skips it for the deSEC
 // service, which reports every failed update as an error.
 func (f *follower) confirm(ctx context.Context, addr netip.Addr) error {
-	isDeSEC := f.client.account.Token != ""
+	isDeSEC := f.client.account.Token != "" // only deSEC accounts have a token
 	if f.confirmed || isDeSEC {
 		return nil
 	}

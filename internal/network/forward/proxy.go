@@ -63,9 +63,9 @@ func New(open Open, reg prometheus.Registerer) (*Proxy, error) {
 	return p, f.Err()
 }
 
-// hopByHop lists the hop-by-hop headers (RFC 9110, section 7.6.1) and those that identify the
-// client.
-var hopByHop = []string{
+// strippedHeaders lists the hop-by-hop headers (RFC 9110, section 7.6.1) and those that
+// identify the client.
+var strippedHeaders = []string{
 	"Connection", "Proxy-Connection", "Keep-Alive", "Te", "Trailer", "Transfer-Encoding",
 	"Upgrade", "Proxy-Authorization", "Proxy-Authenticate", "Expect",
 	"Forwarded", "X-Forwarded-For", "X-Real-Ip", "Via",
@@ -78,7 +78,7 @@ func stripHeaders(h http.Header) {
 			h.Del(strings.TrimSpace(name))
 		}
 	}
-	for _, name := range hopByHop {
+	for _, name := range strippedHeaders {
 		h.Del(name)
 	}
 }

@@ -35,7 +35,7 @@ type fastPath struct {
 	ctx          context.Context // the context of every request
 	log          *slog.Logger
 	writeTimeout time.Duration
-	metrics      *middleware
+	metrics      *middleware // shares its metrics and its list of trusted proxies
 
 	mu       sync.Mutex
 	conns    map[*fastConn]struct{} // guarded by mu
@@ -249,8 +249,8 @@ func (c *fastConn) serve() (handOver bool) {
 	}
 }
 
-// matchRoute parses a request head with each route's prefix in turn. If the request is plain for
-// one of them, it leaves that route in c.route.
+// matchRoute parses a request head with each route's prefix in turn. plain means that the request
+// is a simple GET or HEAD (see parseHead) for one of the routes, which is then left in c.route.
 func (c *fastConn) matchRoute(head []byte) (r plainRequest, plain bool) {
 	for _, route := range c.fastPath.routes {
 		c.route = route

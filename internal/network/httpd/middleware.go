@@ -78,12 +78,12 @@ func (m *middleware) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 	}
 	// Mark the connection busy during the request, so that the listener does not evict it as idle.
 	// With a request body, trackedBody does that only once the body has arrived.
-	conn := activityFrom(r.Context())
+	activity := activityFrom(r.Context())
 	if r.Body != nil && r.Body != http.NoBody {
 		// Copy the request, because net/http inspects the original's body to handle "100 Continue".
 		clone := *r
 		r = &clone
-		body := &trackedBody{ReadCloser: r.Body, conn: conn}
+		body := &trackedBody{ReadCloser: r.Body, conn: activity}
 		defer body.finish()
 		r.Body = body
 		if m.isLongRequest != nil && m.isLongRequest(r) {
@@ -93,8 +93,8 @@ func (m *middleware) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 		}
 		_ = rw.control.SetReadDeadline(time.Now().Add(m.bodyTimeout))
 	} else {
-		conn.AddBusy(1)
-		defer conn.AddBusy(-1)
+		activity.AddBusy(1)
+		defer activity.AddBusy(-1)
 	}
 	w.Header().Set("X-Content-Type-Options", "nosniff")
 	if m.altSvc != nil && r.TLS != nil {

@@ -19,8 +19,8 @@ const writeChunkSize = 256 << 10
 type response struct {
 	http.ResponseWriter
 	control *http.ResponseController
-	timeout time.Duration
-	counter *middleware
+	timeout time.Duration // for writing one chunk
+	counter *middleware   // counts the bytes sent to client; may be nil
 	client  netip.Addr
 
 	// Owned by the handler's goroutine.
