@@ -20,14 +20,16 @@ type entryKey struct {
 type entryPlace struct{ room, talk int }
 
 // add validates a talk of the current row and adds it to a room, which it creates if necessary. It
-// leaves out an untitled talk. isPause says that the file calls the entry a break; the title can also
-// show that, and the user has the last word. A break gets DoNotRecord.
-func (im *importer) add(room string, t talks.Talk, isPause bool) error {
+// leaves out an untitled talk. A break gets DoNotRecord. The entry seems to be one if the file calls it
+// a break (isBreakInFile) or its title suggests that, but the user's choice for the row overrules both.
+func (im *importer) add(room string, t talks.Talk, isBreakInFile bool) error {
 	if err := im.checkLimits(t); err != nil {
 		return err
 	}
 	room, t.Title, t.Speakers = plainText(room, " "), cleanText(t.Title), cleanText(t.Speakers)
-	isFar := im.defaults.isFar(t.Start) // by the file's own year, so that the question stays once it is answered
+	// A date far from the expected one raises a question about the year. It is checked before the user's
+	// chosen year is applied, so that the question stays once it is answered.
+	isFar := im.defaults.isFar(t.Start)
 	t.Start, t.End = im.defaults.inChosenYear(t.Start, t.End)
 	t.Start, t.End = t.Start.UTC(), t.End.UTC()
 	choice := im.choice()
@@ -36,14 +38,14 @@ func (im *importer) add(room string, t talks.Talk, isPause bool) error {
 	}
 	if t.Title == "" {
 		im.leaveOut(noteUntitled)
-		im.reserve(room, t.Start, t.End)
+		im.reserve(room, t.Start, t.End) // it may be a real session, so no break may cover its time
 		return nil
 	}
 	if err := checkTimes(t); err != nil {
 		im.reserve(room, t.Start, t.Start)
 		return err
 	}
-	seemsBreak := isPause || isBreak(t.Title, t.Speakers)
+	seemsBreak := isBreakInFile || isBreak(t.Title, t.Speakers)
 	// Entries with the same title are numbered. One that is left out counts too, so that the later ones
 	// keep their IDs.
 	t.ID = im.newID(t, seemsBreak)
@@ -68,16 +70,16 @@ func (im *importer) add(room string, t talks.Talk, isPause bool) error {
 		im.join(&im.Rooms[place.room].Talks[place.talk], t)
 		return nil
 	}
-	im.askAboutTitle(t, isPause)
+	im.askAboutTitle(t, isBreakInFile)
 	countsAsBreak := choice.kind == breakRow || seemsBreak && choice.kind != talkRow
 	im.places[key] = im.insert(room, t, countsAsBreak)
 	return nil
 }
 
 // askAboutTitle asks if a title leaves open whether the entry is a break, or mentions a cancellation.
-// isPause says that the file calls the entry a break.
-func (im *importer) askAboutTitle(t talks.Talk, isPause bool) {
-	if isUnsureBreak(t.Title, t.Speakers) && !isPause {
+// isBreakInFile says that the file calls the entry a break.
+func (im *importer) askAboutTitle(t talks.Talk, isBreakInFile bool) {
+	if isUnsureBreak(t.Title, t.Speakers) && !isBreakInFile {
 		im.ask(askBreak, im.row)
 	}
 	if mentionsCancellation(t.Title) {
@@ -112,17 +114,17 @@ func (im *importer) newID(t talks.Talk, seemsBreak bool) string {
 func hashID(text string) string { return fmt.Sprintf("%.12x", sha256.Sum256([]byte(text))) }
 
 // insert appends the current row's talk or break to a room.
-func (im *importer) insert(room string, t talks.Talk, isPause bool) entryPlace {
-	im.isBreak[t.ID], im.isRefused[t.ID], im.rowOf[t.ID] = isPause, t.DoNotRecord, im.row
+func (im *importer) insert(room string, t talks.Talk, countsAsBreak bool) entryPlace {
+	im.isBreak[t.ID], im.isRefused[t.ID], im.rowOf[t.ID] = countsAsBreak, t.DoNotRecord, im.row
 	im.row.Talks = append(im.row.Talks, t.ID)
 	kind := talkRow
-	if isPause {
+	if countsAsBreak {
 		kind = breakRow
 	}
 	im.setKind(kind, im.row.Reason)
 	// Breaks lists the entries that are unrecorded only because they are breaks. If the file itself
 	// forbids the recording, the entry is not listed.
-	if isPause && !t.DoNotRecord {
+	if countsAsBreak && !t.DoNotRecord {
 		t.DoNotRecord = true
 		im.Breaks = append(im.Breaks, t.ID)
 	}

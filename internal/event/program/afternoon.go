@@ -67,20 +67,23 @@ func (g *halfDayGuesser) next(date string, r *row) bool {
 // which talks are unlikely. A leading zero, as in 02:00, is evidence against it.
 func (g *halfDayGuesser) isAfternoon(clock time.Duration, r *row) bool {
 	const maxGap = 3 * time.Hour // a longer one suggests that the list starts again in the morning
-	later, before := clock+noon, g.latest[r.cells[roomColumn]]
-	continuesRoom := before > clock && before <= later && later-before <= maxGap
-	isPadded := strings.HasPrefix(r.cells[startColumn], "0")
+	afternoonClock, previousInRoom := clock+noon, g.latest[r.cells[roomColumn]]
+	continuesRoom := previousInRoom > clock && previousInRoom <= afternoonClock && afternoonClock-previousInRoom <= maxGap
+	hasLeadingZero := strings.HasPrefix(r.cells[startColumn], "0")
 	end, hasEnd := parseClock(r.cells[endColumn])
-	// before is the room's previous start, and g.previous is the start in the row above, in any room.
+	endsLaterWithPM := hasEnd && end > afternoonClock && strings.ContainsAny(r.cells[endColumn], "pP") // 7:00 to 8:00 PM
+	// g.previous is the start in the row above, in any room.
+	isParallelToAbove := afternoonClock == g.previous
+	isEarlyAfterAfternoon := clock < 8*time.Hour && g.previous >= noon
 	// The hours below are rules of thumb: hardly any talk starts before 6:00, and few before 8:00.
 	switch {
-	case hasEnd && end > later && strings.ContainsAny(r.cells[endColumn], "pP"): // 7:00 to 8:00 PM
+	case endsLaterWithPM:
 		return true
 	case g.uses24Hours:
-		return continuesRoom && !isPadded && clock < 6*time.Hour
-	case continuesRoom, later == g.previous, clock < 8*time.Hour && g.previous >= noon:
+		return continuesRoom && !hasLeadingZero && clock < 6*time.Hour
+	case continuesRoom, isParallelToAbove, isEarlyAfterAfternoon:
 		return true
-	case isPadded:
+	case hasLeadingZero:
 		return clock < 6*time.Hour && g.previous >= 9*time.Hour
 	}
 	return clock < 6*time.Hour || clock < 7*time.Hour && !g.hasMorning

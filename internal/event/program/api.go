@@ -189,8 +189,8 @@ func (r *Routes) importOperation(id, path string, access api.Access) api.Operati
 // load returns a stream's program. If this node has started an unrecorded talk but could not store
 // that yet (see Options.Holds), that talk is the current one.
 func (r *Routes) load(ctx context.Context, stream int64) (*snapshot, error) {
-	// Held returns nil once the talk's start is stored. Reading the program first could therefore miss
-	// the talk in both places.
+	// Holds.Talk returns nil once the talk's start is stored. Reading the program first could therefore
+	// miss the talk in both places.
 	held := r.o.Holds.Talk(stream)
 	p, err := r.cache.get(ctx, r.o.Store, stream, r.o.Queue.Index())
 	if err != nil {
@@ -282,14 +282,14 @@ func throttle(c *api.Call, limiter *keyed.Limiter[int64]) error {
 // withdraws reports that the request forbids some recording. That cannot be used to flood the node,
 // because allowing the recording again is rate limited.
 func (r *Routes) admitWithdrawal(c *api.Call, withdraws func(*snapshot) bool) error {
-	refusal := admit(c, r.changes)
-	if _, isThrottled := errors.AsType[*auth.ThrottledError](refusal); !isThrottled {
-		return refusal
+	admitErr := admit(c, r.changes)
+	if _, isThrottled := errors.AsType[*auth.ThrottledError](admitErr); !isThrottled {
+		return admitErr
 	}
 	if p, err := r.load(c.Context(), c.Video.ID); err == nil && withdraws(p) {
 		return nil
 	}
-	return refusal
+	return admitErr
 }
 
 func isUnrecorded(all []talks.Talk, id string) bool {
@@ -297,10 +297,10 @@ func isUnrecorded(all []talks.Talk, id string) bool {
 }
 
 func (r *Routes) save(c *api.Call, _ *api.None, body *programChange) (talkList, error) {
-	marksTalk := func(p *snapshot) bool {
+	addsDoNotRecord := func(p *snapshot) bool {
 		return slices.ContainsFunc(p.Talks, func(t talks.Talk) bool { return !t.DoNotRecord && isUnrecorded(body.Talks, t.ID) })
 	}
-	if err := r.admitWithdrawal(c, marksTalk); err != nil {
+	if err := r.admitWithdrawal(c, addsDoNotRecord); err != nil {
 		return talkList{}, err
 	}
 	if err := normalize(body.Talks); err != nil {

@@ -19,14 +19,15 @@ type meaning int
 const (
 	unknownWord     meaning = iota
 	talkWord                // makes "Lunch and learn" a talk
-	fillerWord              // can accompany the following ones
+	fillerWord              // neutral, as in "Short morning break"
 	socialWord              // can also be a speaker's subject
 	refreshmentWord         // names a break unless there are unknown words
 	pauseWord               // likewise, but may be followed by a remark
 	mealWord                // names a break, also beside other things
 )
 
-// vocabulary holds words in the UI's languages, as plainWord returns them. Two words may be joined.
+// vocabulary holds words in the UI's languages, as plainWord returns them. A term of two words
+// is written as one, as in "coffeebreak".
 var vocabulary = indexWords(map[meaning]string{
 	mealWord: `lunch luncheon lunchtime lunchbreak breakfast brunch dinner supper coffeebreak teabreak morningtea afternoontea intermission
 		mittagspause mittagessen mittagsimbiss kaffeepause teepause fruhstuck fruhstuckspause abendessen essenspause umbaupause
@@ -152,7 +153,7 @@ func splitPhrases(title string) []phrase {
 		default:
 			last.words = append(last.words, word)
 			last.strongest = max(last.strongest, m)
-			last.hasOtherWord = last.hasOtherWord || m < fillerWord
+			last.hasOtherWord = last.hasOtherWord || m < fillerWord // unknownWord or talkWord
 			last.hasTalkWord = last.hasTalkWord || m == talkWord
 		}
 	}
@@ -193,8 +194,9 @@ func judgeTitle(title, speakers string) verdict {
 	hasSpeakers := plainWord(speakers) != "" && !slices.Contains(nobody, plainWord(speakers))
 	phrases := splitPhrases(title)
 	evidence := weighPhrases(phrases)
-	// A title with unknown or talk words is a break only on clear evidence. Otherwise a social word
-	// such as "Networking" is enough, unless there are speakers, whose subject it may be.
+	// In the first two cases, the title has neither unknown nor talk words. A social word such as
+	// "Networking" then makes it a break, unless there are speakers, whose subject it may be. Any other
+	// title needs clearer evidence.
 	switch {
 	case !evidence.hasOtherWord && hasSpeakers:
 		return sureVerdict(evidence.strongest > socialWord)

@@ -49,10 +49,15 @@ func (c rowChoice) includes() bool { return c.kind == talkRow || c.kind == break
 
 func (c rowChoice) excludes() bool { return c.kind == headingRow || c.kind == leftOutRow }
 
+const (
+	wholeRecord = 0 // the cell number, for rowID, of a row that is not one cell of a grid
+	noLine      = 0 // the line number, for beginRow, of a row that the reply lists without one
+)
+
 // rowID returns the ID of a file's record, such as "7", or of a cell in a grid's record, such as "7.2".
-// A record is a line of a table, or an event. Both are counted from 1, and cell is 0 for a whole record.
+// A record is a line of a table, or an event. Both are counted from 1, and cell may be wholeRecord.
 func rowID(record, cell int) string {
-	if cell == 0 {
+	if cell == wholeRecord {
 		return strconv.Itoa(record)
 	}
 	return strconv.Itoa(record) + "." + strconv.Itoa(cell)

@@ -80,7 +80,8 @@ func parseDate(text string) (writtenDate, bool) {
 	return parseBareDate(text) // "día 7 de mayo" needs its number
 }
 
-// parseBareDate is like parseDate, but takes every number for a part of the date.
+// parseBareDate is like parseDate, but does not expect a count such as "Day 1". It takes every number
+// for a part of the date.
 func parseBareDate(text string) (d writtenDate, ok bool) {
 	var numbers []int
 	var lastNumber string
@@ -214,9 +215,9 @@ func cutRange(text string) (start, end string, ok bool) {
 	}
 	start, end = m[1], m[2]
 	_, startOK := parseClock(start)
-	last, endOK := parseClock(end)
+	endClock, endOK := parseClock(end)
 	// The end's PM also applies to the start, if the start then still comes first.
-	if afternoon, ok := parseClock(start + " PM"); ok && afternoon < last && strings.ContainsAny(end, "pP") {
+	if startWithPM, ok := parseClock(start + " PM"); ok && startWithPM < endClock && strings.ContainsAny(end, "pP") {
 		start += " PM"
 	}
 	return start, end, startOK && endOK

@@ -50,7 +50,7 @@ var (
 type relativeDay struct {
 	number    int // after a word for "day", or else alone or beside the weekday
 	hasNumber bool
-	isCounted bool   // the number is that of a day of the event, rather than perhaps of the month
+	isCounted bool   // the number counts the event's days, as in "Day 2"; otherwise it may be a day of the month
 	weekday   string // in full or abbreviated, as plainWord returns it
 	hasOthers bool   // the text has other words too
 }
@@ -192,7 +192,8 @@ func findDayStyle(days []relativeDay) dayStyle {
 
 // resolve returns the earliest date from the event's first day on that fits d.
 func (s dayStyle) resolve(d relativeDay, first time.Time) (time.Time, bool) {
-	if d.weekday == "" && (d.isCounted || !s.daysOfMonth) {
+	countsEventDays := d.isCounted || !s.daysOfMonth
+	if d.weekday == "" && countsEventDays {
 		return first.AddDate(0, 0, d.number-1), true
 	}
 	const maxDays = 2 * 366 // every Friday the 13th follows within 14 months

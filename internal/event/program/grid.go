@@ -48,15 +48,15 @@ func (h *header) roleAt(position int) (column, bool) {
 func splitHeading(heading string) (room string, role column, ok bool) {
 	const maxRoleWords = 3 // "Do not record"
 	const punctuation = " -–—_:/,()[]"
-	words := dateToken.FindAllStringIndex(heading, -1)
+	words := dateToken.FindAllStringIndex(heading, -1) // the start and end of each word or number
 	for n := min(maxRoleWords, len(words)-1); n > 0; n-- {
 		// Try the last n words as the role, and then the first n. These are byte offsets.
-		last, first := words[len(words)-n][0], words[n-1][1]
-		if role, ok := gridRole(heading[last:]); ok && !strings.Contains(heading[last:], "(") {
-			return strings.Trim(heading[:last], punctuation), role, true
+		suffixStart, prefixEnd := words[len(words)-n][0], words[n-1][1]
+		if role, ok := gridRole(heading[suffixStart:]); ok && !strings.Contains(heading[suffixStart:], "(") {
+			return strings.Trim(heading[:suffixStart], punctuation), role, true
 		}
-		if role, ok := gridRole(heading[:first]); ok && !strings.Contains(heading[:first], "(") {
-			return strings.Trim(heading[first:], punctuation), role, true
+		if role, ok := gridRole(heading[:prefixEnd]); ok && !strings.Contains(heading[:prefixEnd], "(") {
+			return strings.Trim(heading[prefixEnd:], punctuation), role, true
 		}
 	}
 	return "", 0, false
@@ -87,14 +87,14 @@ func (h *header) gridHeadings() (all []gridHeading) {
 	for _, i := range positions {
 		g := gridHeading{position: i, text: cell(h.cells, i), role: roomTitlesColumn}
 		_, isAssigned := h.roles[i]
-		room, part, isSplit := splitHeading(g.text)
-		// isPart is true if the column is one of several for a room, such as "Hall speakers" beside "Hall".
-		isPart := isSplit && !isAssigned && mentions[plainWord(room)] > 1 && hasTitles[plainWord(room)]
+		room, splitRole, isSplit := splitHeading(g.text)
+		// The column may be one of several for a room, such as "Hall speakers" beside "Hall".
+		belongsToRoom := isSplit && !isAssigned && mentions[plainWord(room)] > 1 && hasTitles[plainWord(room)]
 		switch role, hasRole := h.roleAt(i); {
-		case isPart && part == titleColumn:
+		case belongsToRoom && splitRole == titleColumn:
 			g.text = room
-		case isPart && !slices.Contains(timingColumns, part):
-			g.role = part
+		case belongsToRoom && !slices.Contains(timingColumns, splitRole):
+			g.role = splitRole
 		case hasRole:
 			g.role = role
 		}
@@ -154,7 +154,8 @@ func attachDetails(blocks []block, details []gridHeading) {
 		if owner < 0 && len(details) == len(blocks) {
 			owner = n
 		}
-		// So far the owner is certain. The fallback below is only a guess, so it adds nothing to block.details.
+		// Text in a column of block.details shows that the room has a talk, even without a title (see
+		// hasDetails). That needs a certain owner, so the guess by blockLeftOf below does not count.
 		if owner >= 0 && (g.role == speakersColumn || g.role == kindColumn) {
 			blocks[owner].details = append(blocks[owner].details, g.position)
 		}
@@ -193,6 +194,7 @@ func namedBlock(blocks []block, g gridHeading) int {
 			continue
 		}
 		isBetter := len(name) > longest || b.columns[titleColumn] < g.position
+		// The spaces make the name match only as whole words, so that "Hall 1" is not found in "Hall 12".
 		if isBetter && strings.Contains(words, " "+strings.Join(plainWords(b.room), " ")+" ") {
 			found, longest = i, len(name)
 		}

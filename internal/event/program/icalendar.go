@@ -40,7 +40,7 @@ type component map[string]property
 
 type property struct {
 	value, zone string
-	onward      bool       // RANGE=THISANDFUTURE
+	onward      bool       // RANGE=THISANDFUTURE: a change also applies to the later occurrences
 	repeats     []property // the further lines of RDATE and EXDATE
 }
 
@@ -132,9 +132,10 @@ func (im *importer) readCalendar(data []byte) error {
 	c.findChanges(events)
 	for _, e := range events {
 		im.records++
-		if err := im.beginRow(rowID(im.records, 0), 0, e.title()); err != nil {
+		if err := im.beginRow(rowID(im.records, wholeRecord), noLine, e.title()); err != nil {
 			return err
 		}
+		// reject returns only an error that ends the import. After any other, it leaves the event out.
 		if err := im.reject(c.addEvent(e)); err != nil {
 			return err
 		}

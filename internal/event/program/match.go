@@ -10,6 +10,8 @@ import (
 // A refusal says that a talk must not be recorded (see the package comment). An imported file may have
 // that talk in another room or under another title. This file finds the talk for each of an event's
 // refusals, or asks a person which one it is. An "entry" is a talk of the file, as opposed to a stored one.
+// A refusal is "placed" while its talk is in a stored program. A talk's "name" is its title and speakers,
+// and from the strictest to the loosest, names are equal, same, similar or related (see likeness.go).
 
 // refusalQuestion asks which talk a refusal is about.
 type refusalQuestion struct {
@@ -146,7 +148,7 @@ func (m *matcher) isNameEnough(r refusal, same []*fileEntry) bool {
 // options returns the entries that a refusal may be about, and whether a person must choose. isFound
 // says that the refusal has certain entries already.
 func (m *matcher) options(r refusal, isFound bool) (entries []*fileEntry, mustAsk bool) {
-	similar := m.filter(func(e *fileEntry) bool {
+	possible := m.filter(func(e *fileEntry) bool {
 		if e.isUnrecorded() {
 			return false
 		}
@@ -154,17 +156,19 @@ func (m *matcher) options(r refusal, isFound bool) (entries []*fileEntry, mustAs
 		if isFound {
 			return r.isSimilar(e.candidate) || m.isInDoubt(e, r)
 		}
+		// isRelated requires a date within the event. If the talk's program is replaced, the same name
+		// counts at any date.
 		return r.isRelated(e.candidate) || m.isInDoubt(e, r) || m.isReplaced(r) && r.name.isSame(e.name)
 	})
 	isUnrecordedAnyway := slices.ContainsFunc(m.entries, func(e *fileEntry) bool { return e.isUnrecorded() && r.name.isSame(e.name) })
 	// The import would drop the refused talk. It may have been renamed beyond recognition, so always ask,
 	// and offer every new talk too.
 	if m.isReplaced(r) && !isFound && !isUnrecordedAnyway {
-		others := m.filter(func(e *fileEntry) bool { return !e.isUnrecorded() && !slices.Contains(similar, e) && m.isNew(e) })
-		return append(similar, others...), true
+		others := m.filter(func(e *fileEntry) bool { return !e.isUnrecorded() && !slices.Contains(possible, e) && m.isNew(e) })
+		return append(possible, others...), true
 	}
-	similar = slices.DeleteFunc(similar, func(e *fileEntry) bool { return e.in.Skip || m.isToldApart(e, r, isFound) })
-	return similar, len(similar) > 0
+	possible = slices.DeleteFunc(possible, func(e *fileEntry) bool { return e.in.Skip || m.isToldApart(e, r, isFound) })
+	return possible, len(possible) > 0
 }
 
 // isNew reports whether the event has no recorded talk with the entry's title and speakers.

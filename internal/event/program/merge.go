@@ -67,7 +67,8 @@ func mergeFile(e talks.Event, rooms []fileRoom, answers []refusalAnswer, streams
 		for _, t := range merged.Talks {
 			// The matcher has checked every talk of the file against the refusals, so none needs to come
 			// into doubt. The running talk is the exception, because it stays even if the file lacks it.
-			change.allowed[roomTalk{room: room.Stream, talk: t.ID}] = stored.Now == nil || stored.Now.ID != t.ID
+			isNotRunning := stored.Now == nil || stored.Now.ID != t.ID
+			change.allowed[roomTalk{room: room.Stream, talk: t.ID}] = isNotRunning
 		}
 	}
 	if !e.KeepsRefusals { // during an upgrade, a refusal cannot be stored apart from a program
@@ -97,7 +98,7 @@ type roomMerge struct {
 	file          *fileRoom
 	stored        talks.Program
 	refused       []*fileEntry // the room's entries that a refusal is about
-	keepsRefusals bool         // see talks.Event
+	keepsRefusals bool         // false during an upgrade, while only programs can store refusals
 }
 
 // run returns the room's new program. A talk that is already there keeps its ID, and its abstract if the
@@ -109,13 +110,13 @@ func (m roomMerge) run() mergedRoom {
 		old, isStored := pairs[t.ID]
 		isBreak := m.isBreak(t, old)
 		t.DoNotRecord = m.isRefused(t) || isBreak
-		canBeBreak := !t.DoNotRecord || isBreak // false for a refusal, which no choice may clear
+		allowsChoice := !t.DoNotRecord || isBreak // false for a refusal, which no breakChoice may clear
 		if isStored {
 			t.ID, t.Abstract = old.ID, cmp.Or(t.Abstract, old.Abstract)
 		} else {
 			t.ID = m.unusedID(t.ID)
 		}
-		if i := slices.IndexFunc(m.file.BreakChoices, func(c breakChoice) bool { return c.Talk == t.ID }); i >= 0 && canBeBreak {
+		if i := slices.IndexFunc(m.file.BreakChoices, func(c breakChoice) bool { return c.Talk == t.ID }); i >= 0 && allowsChoice {
 			isBreak = m.file.BreakChoices[i].IsBreak
 			t.DoNotRecord = isBreak
 		}

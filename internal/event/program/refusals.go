@@ -35,10 +35,10 @@ func isRefused(t talks.Talk) bool { return t.DoNotRecord && !IsBreak(t) }
 
 // refusalsOf returns an event's placed refusals, followed by the displaced ones.
 func refusalsOf(e talks.Event) []refusal {
-	// unplaced starts with all stored refusals, and loses each one whose talk is found in a program.
-	unplaced := map[string]bool{}
+	// isStoredOnly starts with all stored refusals, and loses each one whose talk is found in a program.
+	isStoredOnly := map[string]bool{}
 	for _, r := range e.Refusals {
-		unplaced[r.Key] = true
+		isStoredOnly[r.Key] = true
 	}
 	var all []refusal
 	for _, room := range e.Rooms {
@@ -47,20 +47,21 @@ func refusalsOf(e talks.Event) []refusal {
 				continue
 			}
 			r := newRefusal(talks.NewRefusal(room.UUID, t))
-			r.isPlaced, r.isNew = true, !unplaced[r.Key]
+			r.isPlaced, r.isNew = true, !isStoredOnly[r.Key]
 			all = append(all, r)
-			delete(unplaced, r.Key)
+			delete(isStoredOnly, r.Key)
 		}
 	}
 	for _, r := range e.Refusals {
-		if unplaced[r.Key] {
+		if isStoredOnly[r.Key] {
 			all = append(all, newRefusal(r))
 		}
 	}
 	return appendLeftMarks(all, e.LeftMarks)
 }
 
-// appendLeftMarks adds the refusals among the marks that are not listed yet; see talks.LeftMark.
+// appendLeftMarks adds a refusal for each of the marks, unless it is a break or is already in all. A
+// talks.LeftMark is a talk with DoNotRecord whose room has left the event.
 func appendLeftMarks(all []refusal, marks []talks.LeftMark) []refusal {
 	for _, mark := range marks {
 		if !isRefused(mark.Talk) {

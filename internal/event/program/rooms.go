@@ -53,13 +53,13 @@ func (im *importer) separateSharedEntries() (rooms []importedRoom, shared []talk
 
 // copyEntry adds a shared entry to each room that is in use then. A break skips the occupied rooms.
 func (im *importer) copyEntry(entry talks.Talk) error {
-	isPause := im.isBreak[entry.ID]
-	if !isPause {
+	isSharedBreak := im.isBreak[entry.ID]
+	if !isSharedBreak {
 		im.note(noteAllRooms)
 	}
 	occupiesEntry := func(t talks.Talk) bool { return im.occupies(t, entry) }
 	for _, room := range roomsInUse(im.Rooms, entry) {
-		if isPause && slices.ContainsFunc(room.Talks, occupiesEntry) {
+		if isSharedBreak && slices.ContainsFunc(room.Talks, occupiesEntry) {
 			continue
 		}
 		if err := im.checkLimits(entry); err != nil {

@@ -39,7 +39,7 @@ type block struct {
 // read returns the row of a whole record.
 func (b block) read(rec record) row {
 	current := b.readFields(rec)
-	current.id, current.text = rowID(rec.number, 0), rowText(rec.cells)
+	current.id, current.text = rowID(rec.number, wholeRecord), rowText(rec.cells)
 	return current
 }
 
@@ -92,8 +92,8 @@ type rowReader struct {
 	header
 	choices    rowChoices
 	isGrid     bool
-	blocks     []block
-	usedBlocks []block // the first ones, and those for further columns that later headings add
+	blocks     []block // those of the latest headings
+	usedBlocks []block // for the reply: those of the first headings, and any extra ones of later headings
 	rows       []row
 	isStatus   map[int]bool        // by position
 	examples   [maxHeadings]string // each column's first cell that is not empty
@@ -101,13 +101,14 @@ type rowReader struct {
 	afterDay   bool                // that record was a day
 }
 
-// readRows reads the rows of a CSV file. The title's column is counted from 1, or is everyColumn.
-func (im *importer) readRows(text string, h header, title int) (*rowReader, error) {
-	r := &rowReader{header: h, choices: im.defaults.rows, isGrid: title == everyColumn, isStatus: h.findStatusColumns()}
+// readRows reads the rows of a CSV file. titleNumber is the column of a list's titles, counted from 1,
+// or everyColumn for a grid.
+func (im *importer) readRows(text string, h header, titleNumber int) (*rowReader, error) {
+	r := &rowReader{header: h, choices: im.defaults.rows, isGrid: titleNumber == everyColumn, isStatus: h.findStatusColumns()}
 	if r.isGrid {
 		r.blocks = h.gridBlocks()
 	} else {
-		r.blocks = h.listBlocks(title - 1)
+		r.blocks = h.listBlocks(titleNumber - 1)
 	}
 	r.usedBlocks = slices.Clone(r.blocks)
 	source := newCSVReader(text, h.separator)
@@ -141,7 +142,7 @@ func (r *rowReader) read(rec record) {
 	afterDay := r.afterDay
 	day, isDay := dayInRecord(rec.cells)
 	r.afterDay = isDay
-	choice := r.choices[rowID(rec.number, 0)]
+	choice := r.choices[rowID(rec.number, wholeRecord)]
 	isAboveHeader := rec.line < r.line
 	switch {
 	case choice.includes():
@@ -243,7 +244,7 @@ func (r *rowReader) hasHeadings(cells []string, afterDay bool) bool {
 func (r *rowReader) readHeadings(rec record) {
 	day, _ := dayInLabel(cell(rec.cells, r.timePosition()))
 	r.addOther(rec, headingRow, reasonColumnNames).cells[dateColumn] = day
-	if r.isGrid && rec.line > r.line && r.choices[rowID(rec.number, 0)].kind != leftOutRow {
+	if r.isGrid && rec.line > r.line && r.choices[rowID(rec.number, wholeRecord)].kind != leftOutRow {
 		h := header{record: rec, columns: r.columns, roles: r.roles, above: r.previous}
 		// In a grid of several rooms, a single heading is the day's theme and does not replace them.
 		if blocks := h.gridBlocks(); len(blocks) >= min(2, len(r.blocks)) {
@@ -260,8 +261,8 @@ func (r *rowReader) addListRow(rec record) {
 	current := r.blocks[0].read(rec)
 	r.readRemarks(rec, &current)
 	c := &current.cells
-	_, isDayNumber := parseRelativeDay(c[dateColumn])
-	isDay := isDayNumber || namesDay(c[dateColumn])
+	_, isRelativeDay := parseRelativeDay(c[dateColumn])
+	isDay := isRelativeDay || namesDay(c[dateColumn])
 	switch {
 	case r.addsSpeakers(rec, &current): // repeat the row above with these speakers; importer.join combines them
 		speakers, optOut, consent := c[speakersColumn], c[optOutColumn], c[consentColumn]

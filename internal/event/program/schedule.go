@@ -141,6 +141,7 @@ func (r *scheduleReader) begin(path string, attributes []xml.Attr) {
 // end handles a closing tag. content is the element's text.
 func (r *scheduleReader) end(path string, content []byte) error {
 	text := func() string { return cleanText(string(content)) }
+	// field is relative inside an event, such as "title", and otherwise the whole path.
 	switch field := strings.TrimPrefix(path, eventPath+"/"); field {
 	case "/schedule/conference/title":
 		r.EventName = text()
@@ -162,10 +163,10 @@ func (r *scheduleReader) end(path string, content []byte) error {
 		}
 	case eventPath:
 		r.records++
-		if err := r.beginRow(rowID(r.records, 0), 0, rowText([]string{r.title(), r.talk.Speakers})); err != nil {
+		if err := r.beginRow(rowID(r.records, wholeRecord), noLine, rowText([]string{r.title(), r.talk.Speakers})); err != nil {
 			return err
 		}
-		return r.reject(r.addEvent())
+		return r.reject(r.addEvent()) // nil if the import can continue, even without this event
 	}
 	return nil
 }

@@ -43,8 +43,9 @@ func (im *importer) readTable(text string) error {
 		text = marked
 		h, err = findHeader(text)
 	}
-	canAsk := im.defaults.partial || len(im.defaults.columns) > 0 // the user can name the missing column
-	if err != nil && (!canAsk || h.columns == nil) {
+	// findHeader may return a header together with an error about a missing column.
+	userCanNameColumn := im.defaults.partial || len(im.defaults.columns) > 0
+	if err != nil && (!userCanNameColumn || h.columns == nil) {
 		return err
 	}
 	// A grid with the times across the top is turned so that they run down the side. Its header must
@@ -189,7 +190,7 @@ func (t *table) chooseDateOrder(rows []row) {
 func (t *table) accountFor(r *row) error {
 	line := r.line
 	if t.isTurned {
-		line = 0
+		line = noLine
 	}
 	if err := t.beginRow(r.id, line, r.text); err != nil {
 		return err
@@ -199,11 +200,13 @@ func (t *table) accountFor(r *row) error {
 		t.reserveTime(r)
 		return t.reject(r.err)
 	}
-	if r.kind == "" || choice.kind != leftOutRow { // a heading that is left out starts no day
+	// r.kind is set only if the row's place in the table shows that it is no talk, as for a heading.
+	// choice.kind is what the user says the row is.
+	seemsTalk := r.kind == ""
+	if seemsTalk || choice.kind != leftOutRow { // a heading that the user leaves out starts no day
 		t.followDay(r)
 	}
-	// A row that already has a kind is no talk, unless the user says so.
-	if r.kind != "" && !choice.includes() {
+	if !seemsTalk && !choice.includes() {
 		t.addHeading(r)
 		return nil
 	}
@@ -211,6 +214,7 @@ func (t *table) accountFor(r *row) error {
 		c := &r.cells
 		c[startColumn], c[endColumn], c[durationColumn] = choice.start, "", ""
 	}
+	// reject returns only an error that ends the import. After any other, it leaves the row out.
 	if err := t.reject(t.addRow(r)); err != nil {
 		return fmt.Errorf("line %d: %w", r.line, err)
 	}
@@ -223,6 +227,8 @@ func (t *table) followDay(r *row) {
 	if date := r.cells[dateColumn]; date != "" && date != t.date {
 		t.date, t.addedDays, t.slot = date, 0, row{} // a new day inherits no time from the rows above
 	}
+	// The user has marked this record as the start of a day. In a grid, a record gives several rows, and
+	// only the first of them counts.
 	if t.defaults.newDays[r.record] && t.dayRecord != r.record {
 		t.addedDays++
 		t.dayRecord, t.slot = r.record, row{}
@@ -349,8 +355,9 @@ func (t *table) start(r *row) (time.Time, error) {
 	if err != nil {
 		return start, err
 	}
+	dayKey := fmt.Sprint(t.date, " +", t.addedDays) // changes with each new day
 	// next guesses whether a start without AM or PM, such as 1:30, means the afternoon.
-	if t.halfDays.next(fmt.Sprint(t.date, " +", t.addedDays), r) {
+	if t.halfDays.next(dayKey, r) {
 		t.note(noteAfternoon)
 		if !t.defaults.clock24 {
 			start = addHalfDay(start)

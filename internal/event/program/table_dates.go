@@ -65,7 +65,7 @@ func (t *table) relativeDate(text string) (time.Time, error) {
 // completeDate turns the parsed date d into a day, in the table's order of day and month. It takes a
 // missing year, or the whole date if text is empty, from the first day that the user has chosen.
 func (t *table) completeDate(d writtenDate, text string) (time.Time, error) {
-	near := t.defaults.date
+	chosenDay := t.defaults.date
 	if d.swappable && t.monthFirst {
 		d.day, d.month = d.month, d.day
 	}
@@ -73,15 +73,15 @@ func (t *table) completeDate(d writtenDate, text string) (time.Time, error) {
 		t.note(noteDateOrder)
 	}
 	if d.year == 0 {
-		if near.IsZero() {
-			return near, errors.New("the date or its year is missing; write it as 2030-05-17 under the heading Date")
+		if chosenDay.IsZero() {
+			return chosenDay, errors.New("the date or its year is missing; write it as 2030-05-17 under the heading Date")
 		}
 		t.note(noteAssumedDate)
 		if text == "" {
-			return near, nil
+			return chosenDay, nil
 		}
 		// Choose the year that puts the date within the twelve months from earliest on.
-		earliest := near.AddDate(0, -2, 0) // a program is rarely about the past
+		earliest := chosenDay.AddDate(0, -2, 0) // a program is rarely about the past
 		d.year = earliest.Year()
 		if d.month < int(earliest.Month()) {
 			d.year++
