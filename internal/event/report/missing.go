@@ -37,8 +37,8 @@ func (r Routes) listMissing(
 			return nil, err
 		}
 		for _, talk := range withoutReplay(&program, replays, now) {
-			isLate := !filter.Until.IsZero() && !talk.Start.Before(filter.Until)
-			if talk.Start.Before(filter.From) || isLate {
+			isAfterFilter := !filter.Until.IsZero() && !talk.Start.Before(filter.Until)
+			if talk.Start.Before(filter.From) || isAfterFilter {
 				continue
 			}
 			missing = append(missing, missingTalk{
@@ -71,14 +71,14 @@ func withoutReplay(program *talks.Program, replays []talks.Replay, now time.Time
 		hasReplay[replay.Talk] = true
 	}
 	var missing []talks.Talk
-	isPassed := false // a later talk has a replay
+	laterHasReplay := false
 	for _, talk := range slices.Backward(program.Talks) {
 		isRunning := program.Now != nil && program.Now.ID == talk.ID
-		isOver := isPassed || talk.End.Before(now)
+		isOver := laterHasReplay || talk.End.Before(now)
 		if isOver && !isRunning && !talk.DoNotRecord && !hasReplay[talk.ID] {
 			missing = append(missing, talk)
 		}
-		isPassed = isPassed || hasReplay[talk.ID]
+		laterHasReplay = laterHasReplay || hasReplay[talk.ID]
 	}
 	slices.Reverse(missing)
 	return missing

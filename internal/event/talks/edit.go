@@ -22,7 +22,7 @@ type editProgram struct {
 	Order   []string `json:"order"` // the IDs of all talks
 	Changed []Talk   `json:"changed,omitempty"`
 
-	whole saveProgram // set only where the edit is proposed
+	whole saveProgram // the same change with all talks, for Older; set only on the proposing node
 }
 
 func (editProgram) Kind() string { return "talks.program.edit/1" }
@@ -99,6 +99,7 @@ func (c editProgram) Older() state.Command { return c.whole.oldestForm() }
 // not record flags.
 func (c editProgram) Restrict(tx *state.Tx) error { return applyRestriction(tx, c.Restriction) }
 
+// applyRestriction applies the command that find returns, if there is one.
 func applyRestriction(tx *state.Tx, find func(state.Querier) (state.Command, error)) error {
 	restriction, err := find(tx)
 	if err == nil && restriction != nil {

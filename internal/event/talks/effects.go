@@ -10,7 +10,9 @@ import (
 )
 
 // The Declare methods describe each command to package effect: whether it can withdraw content, and
-// how it may wait in a node's offline queue while there is no quorum.
+// how it may wait in a node's offline queue while there is no quorum. The "merge" later applies that
+// queue to the cluster's state. It refuses a command whose Target the cluster has changed meanwhile,
+// unless the command is Unguarded.
 
 // Declare is like that of a saveProgram, except for the target and for how it finds a withdrawal.
 func (c *editProgram) Declare() effect.Declaration {
@@ -74,9 +76,8 @@ func findProgramWithdrawal(q state.Querier, stream int64, ids []string, changed 
 // text returns all the words that guests can read about a talk.
 func (t Talk) text() string { return t.Title + "\n" + t.Speakers + "\n" + t.Abstract }
 
-// Declare passes a copy of the stream's ID as the target. When an offline queue is merged into the
-// cluster's state, the merge may write another ID through that pointer. Merges have never changed this
-// command's ID, and the copy keeps it so.
+// Declare passes a copy of the stream's ID as the target. The merge may write another ID through that
+// pointer, and the copy keeps that write from changing this command.
 func (c *startTalk) Declare() effect.Declaration {
 	return effect.Declaration{Subject: effect.Stream, Withdraws: effect.Sometimes, Offline: &effect.Offline{
 		Target:     effect.Target{ID: new(c.Stream)},
@@ -100,8 +101,9 @@ func (c *startTalkV2) Declare() effect.Declaration {
 	}}
 }
 
-// findWithdrawal recognizes the start of a talk that is not recorded. The press that ends such a talk
-// counts too, because the room records nothing more until that press is stored.
+// findWithdrawal recognizes the start of a talk that is not recorded. The command that ends such a talk
+// counts too, because the room records nothing more until it is stored. c.Talk is the talk that starts,
+// and c.Follows describes the one that was running.
 func (c *startTalkV2) findWithdrawal(state.Querier) (effect.Finding, error) {
 	switch {
 	case c.Talk.DoNotRecord && c.Follows.Unrecorded && c.Follows.Talk == c.Talk.ID:

@@ -38,22 +38,24 @@ func withParts(ctx context.Context, q state.Querier, all []Aired) ([]Aired, erro
 
 // addPart updates the entries whose replay is the part p, or adds an entry if there is none.
 func addPart(all []Aired, p *Part, program *Program) []Aired {
-	isListed := false
+	hasEntry := false
 	for i := range all {
 		a := &all[i]
 		if a.Replay.UUID != p.Video {
 			continue
 		}
 		a.describe(p, program)
-		if isListed { // the session was joined to an earlier one, and adds only its audience
+		// A second entry with this replay is a session that was joined to an earlier one. It loses its
+		// length and its replay, so that it adds only its audience.
+		if hasEntry {
 			a.End, a.ReplayID, a.Replay = a.Start, 0, Replay{}
 		}
-		isListed = true
+		hasEntry = true
 	}
 	// A part that is no session's replay was cut out of a session. It is listed only if that session is,
 	// and if it is still in the room's channel.
 	i := slices.IndexFunc(all, func(a Aired) bool { return a.Session == p.Session })
-	if isListed || i < 0 || p.InOtherChannel {
+	if hasEntry || i < 0 || p.InOtherChannel {
 		return all
 	}
 	all[i].IsDivided = true
@@ -77,9 +79,9 @@ func (a *Aired) describe(p *Part, program *Program) {
 		talk = program.Talks[i]
 	}
 	// The part was given to another talk than the one that its session was recorded for.
-	a.IsDivided = a.Session != ""
+	a.IsDivided = a.Session != "" // an entry that addPart has added has no session to divide
 	a.Talk, a.Title, a.Unrecorded = p.Talk, talk.Title, talk.DoNotRecord
-	if !a.hasByline {
+	if !a.hasByline { // speakers from the replay's description take precedence
 		a.Speakers = talk.Speakers
 	}
 }

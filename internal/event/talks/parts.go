@@ -32,12 +32,13 @@ type Part struct {
 	Follows bool
 	// Edited reports that the Placement is stored. Otherwise it comes from the session.
 	Edited bool
-	// Mark is the number of the mark at which Placement.Session began.
+	// Mark is the number of the mark (the stored start or finish of a talk) at which Placement.Session
+	// began.
 	Mark int64
 
 	duration   time.Duration // of the whole recording
 	sessionEnd time.Time
-	hadProgram bool
+	hadProgram bool // the session was recorded with a program
 }
 
 // Parts lists a stream's parts in order.
@@ -47,7 +48,8 @@ func Parts(ctx context.Context, q state.Querier, stream int64) ([]Part, error) {
 		return nil, err
 	}
 	// listed pairs each recording with the session s that places it. A session whose replay was edited
-	// is represented by rows of replay_part instead. t and m are as in sessionTables.
+	// is represented by rows of replay_part instead. t has the session's data about talks, and m is
+	// the mark that was current when the session began.
 	all, err := state.List(ctx, q, "parts of a stream", scanPart, with+`,
 		listed (session, recording, placement) AS (
 			SELECT s.uuid, r.session, '' FROM session s
@@ -74,8 +76,8 @@ func Parts(ctx context.Context, q state.Querier, stream int64) ([]Part, error) {
 	return all, nil
 }
 
-// optionalTables returns a WITH clause that defines parts and late. Each is empty until every node has
-// the table that it stands for.
+// optionalTables returns a WITH clause that defines parts (the stored Placements) and late (the marks
+// whose talk got DoNotRecord after it had started). Each is empty until every node has its table.
 func optionalTables(ctx context.Context, q state.Querier) (string, error) {
 	parts, late := `SELECT '', '', '' WHERE 0`, `SELECT 0, 0 WHERE 0`
 	hasParts, err := state.HasTable(ctx, q, PartsTable)
@@ -158,16 +160,17 @@ func place(all []Part) {
 // media, so two parts can overlap or leave a gap although their media is continuous.
 func (p *Part) placeAfter(previous *Part) {
 	p.Follows = p.FirstSegment != 0 && p.FirstSegment == previous.EndSegment && previous.Video != ""
-	lead := previous.End.Sub(p.Start) // positive if the two overlap
+	overlap := previous.End.Sub(p.Start) // negative for a gap
+	timesAreUnreliable := p.hasUnplacedCut() && previous.hasUnplacedCut()
 	switch {
-	// The media is continuous, and the times differ only slightly or mean nothing.
-	case p.Follows && (lead.Abs() <= rolloverTolerance || p.hasUnplacedCut() && previous.hasUnplacedCut()):
+	// The media is continuous, so close a small gap or overlap, or any if the times are unreliable.
+	case p.Follows && (overlap.Abs() <= rolloverTolerance || timesAreUnreliable):
 		p.Start = previous.End
-	// A long part's media has run ahead of the clock, so shorten it. Moving p instead would let the error
-	// add up for years on a station that never stops.
-	case lead > rolloverTolerance && lead <= maxDrift && previous.duration > 2*maxDrift:
+	// The previous part is long and its media has run ahead of the clock, so shorten it. Moving p instead
+	// would let the error add up for years on a station that never stops.
+	case overlap > rolloverTolerance && overlap <= maxDrift && previous.duration > 2*maxDrift:
 		previous.End = p.Start
-	case lead > 0:
+	case overlap > 0:
 		p.Start = previous.End
 	}
 }

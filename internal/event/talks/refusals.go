@@ -60,7 +60,8 @@ type Event struct {
 	Rooms    []Room // those that have a program
 	Refusals []Refusal
 	Doubts   []Doubt
-	// LeftMarks count as refusals that are not stored yet.
+	// LeftMarks are the talks with DoNotRecord of rooms that have left the event. Except for breaks,
+	// they count as refusals that are not stored yet.
 	LeftMarks []LeftMark
 	// KeepsRefusals is false until every node can store Refusals and Doubts.
 	KeepsRefusals bool
@@ -154,7 +155,7 @@ func (s *Store) OpenDoubts(ctx context.Context, stream int64) ([]OpenDoubt, erro
 // removes nothing and settles no open doubt, so it is safe before the programs are saved.
 func (s *Store) RestrictEvent(ctx context.Context, stored, planned Event) error {
 	c := difference(stored, planned)
-	c.Forget, c.Clear = nil, nil
+	c.Forget, c.Clear = nil, nil // the refusals and the doubts to remove
 	c.Doubts = slices.DeleteFunc(c.Doubts, func(d Doubt) bool {
 		return d.Settled && slices.ContainsFunc(stored.Doubts, func(old Doubt) bool { return !old.Settled && old.isAboutSameTalk(d) })
 	})

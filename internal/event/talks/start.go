@@ -97,7 +97,7 @@ func (c startTalkV2) Apply(tx *state.Tx) (any, error) {
 	if current.Talk == c.Talk.ID && current.Unrecorded == unrecorded {
 		return nil, nil
 	}
-	resumes, err := c.interruptsUnrecorded(tx, stream, current)
+	mustResumeCurrent, err := c.interruptsUnrecorded(tx, stream, current)
 	if err != nil {
 		return nil, err
 	}
@@ -105,8 +105,8 @@ func (c startTalkV2) Apply(tx *state.Tx) (any, error) {
 	if err != nil {
 		return nil, err
 	}
-	err = addLateMark(tx, stream, mark, planned.Title, unrecorded)
-	if err == nil && resumes {
+	err = addPossiblyLateMark(tx, stream, mark, planned.Title, unrecorded)
+	if err == nil && mustResumeCurrent {
 		err = resumeUnrecorded(tx, stream, current)
 	}
 	// A node that cuts without quorum has made the cut itself, so its replay needs no withdrawal.
@@ -163,10 +163,10 @@ func (c startTalkV2) interruptsUnrecorded(tx *state.Tx, stream int64, current Ma
 	return isLive(tx, stream)
 }
 
-// addLateMark adds the mark m. unrecorded says whether the talk must not be recorded by now. If m
-// still allows recording, the mark is changed in a second step, as saving the program would do. That
-// update makes a trigger flag the mark as late, which keeps what was recorded private.
-func addLateMark(tx *state.Tx, stream int64, m Mark, title string, unrecorded bool) error {
+// addPossiblyLateMark adds the mark m. unrecorded says whether the talk must not be recorded by now.
+// If so, and m still allows recording, the mark is changed in a second step, as saving the program would
+// do. That update makes a trigger flag the mark as late, which keeps what was recorded private.
+func addPossiblyLateMark(tx *state.Tx, stream int64, m Mark, title string, unrecorded bool) error {
 	err := addMark(tx, stream, m, title)
 	if err != nil {
 		return err
@@ -182,10 +182,11 @@ func addLateMark(tx *state.Tx, stream int64, m Mark, title string, unrecorded bo
 // resumeUnrecorded makes an unrecorded talk current again. The node that did not know of it has
 // kept recording, so the new mark counts as a late one.
 func resumeUnrecorded(tx *state.Tx, stream int64, m Mark) error {
-	// Adding the mark as recorded makes addLateMark change it afterwards, which is what flags it as
-	// late.
+	// Adding the mark as recorded makes addPossiblyLateMark change it afterwards, which is what flags
+	// it as late.
 	m.Unrecorded = false
-	return addLateMark(tx, stream, m, "", true) // no title; true: it becomes unrecorded
+	const noTitle, isUnrecordedNow = "", true
+	return addPossiblyLateMark(tx, stream, m, noTitle, isUnrecordedNow)
 }
 
 // withdrawIfEnded makes the session's replay private if the session has ended without a rollover. The

@@ -38,7 +38,7 @@ type StarterOptions struct {
 // Starter starts talks on a stream's ingest node. It is safe for concurrent use.
 type Starter struct {
 	opts StarterOptions
-	turn chan struct{} // keeps the marks in the order of the presses
+	turn chan struct{} // a lock that keeps the marks in the order of the presses
 }
 
 // NewStarter returns a Starter.
@@ -58,21 +58,21 @@ func (s *Starter) Start(ctx context.Context, stream *catalog.Video, talk Talk) e
 	}
 	ctx = context.WithoutCancel(ctx) // the press counts even if the browser gives up
 	at, positionErr := s.position(ctx, id)
-	previous := holds.get(id)
-	held := previous
+	previousHold := holds.get(id)
+	holdToRelease := previousHold
 	if talk.DoNotRecord {
-		// The hold suspends recording until this talk's mark is stored. An earlier press can have
-		// marked a segment up to at.Next+1, and its mark must not end the hold.
-		held = holds.add(id, &talk, at.Next+1)
+		// A stored mark ends the hold only if its segment is above the last argument. The mark of an
+		// earlier press must not end it, and can be as high as at.Next+1 (see Position.markSegment).
+		holdToRelease = holds.add(id, &talk, at.Next+1)
 	}
 	s.turn <- struct{}{}
 	defer func() { <-s.turn }()
 	ctx, cancel := context.WithTimeout(ctx, startTimeout)
 	defer cancel()
-	if previous != nil && previous.Talk != nil {
+	if previousHold != nil && previousHold.Talk != nil {
 		// The previous hold may be for a talk that was set to Do not record while it ran. That flag
 		// must be stored first, or moving on would publish what was recorded of the talk.
-		if _, err := s.forbidIfRunning(ctx, stream.ID, previous.Talk.ID); err != nil {
+		if _, err := s.forbidIfRunning(ctx, stream.ID, previousHold.Talk.ID); err != nil {
 			return fmt.Errorf("%w: %w", ErrHeld, err)
 		}
 	}
@@ -85,7 +85,7 @@ func (s *Starter) Start(ctx context.Context, stream *catalog.Video, talk Talk) e
 	}
 	// An unrecorded talk's mark is stored now, and takes over from its hold. For any other talk, the
 	// crew has moved on, so the previous hold ends even after an error.
-	holds.release(id, held)
+	holds.release(id, holdToRelease)
 	return err
 }
 
@@ -136,6 +136,8 @@ func (s *Starter) settle(ctx context.Context, id media.LiveID, held *hold) {
 	defer func() { <-s.turn }()
 	holds := s.opts.Holds
 	stream, _, err := holds.library.Stream(id)
+	// TalkStart is the segment at which the current talk starts. A mark up to held.After is from an
+	// earlier press than the held one.
 	if errors.Is(err, catalog.ErrNotFound) || holds.library.TalkStart(id) > held.After {
 		holds.release(id, held)
 		return
