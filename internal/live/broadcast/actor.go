@@ -80,7 +80,7 @@ type actor struct {
 	// The remaining fields are used only in a cluster.
 	standingIn    bool   // this node holds the broadcast open because its owner is unreachable
 	owner         string // the ID of that unreachable node
-	abandoned     string // the last broadcast that was ended because that node stayed unreachable
+	abandoned     string // like endedForOwner, but only if the owner is at a venue and the wait for it ran out
 	endedForOwner string // the last broadcast that this node ended, for any reason, in place of an unreachable owner
 	uncommitted   bool   // the broadcast is not in the register yet
 	takenOver     bool   // another node took over, so this node must not end the broadcast
@@ -218,6 +218,8 @@ func (a *actor) startSession(ctx context.Context, settings *Live, r Request) (*S
 		startPosition = a.dropPreviousBroadcast(ctx, stream, startPosition)
 	}
 	s := newSession(a, stream, epoch, r, settings.Limits)
+	// s.continues means that the broadcast was already open, and s.resumed that the stream has also
+	// carried media. s.omitted has the filler counts that the claim collected from all nodes.
 	s.presenter, s.continues, s.firstSegment = settings.Presenter, !open.created, startPosition.Segment
 	s.resumed, s.omitted, s.claimedAt = !open.created && startPosition.Discontinuity, claimedPosition.Omitted, now
 	s.initTalkFlag(ctx, &open.Live)
@@ -235,7 +237,7 @@ func (a *actor) startSession(ctx context.Context, settings *Live, r Request) (*S
 	a.settings, a.stream, a.epoch, a.session = open.Live, stream, epoch, s
 	a.broadcastUUID, a.startedAt = open.Session, open.Start
 	a.uncommitted, a.standingIn, a.takenOver = uncommitted, false, false
-	a.hadNoMedia = startPosition.PartTarget == 0 // the stream's first chunk sets the part target
+	a.hadNoMedia = startPosition.PartTarget == 0 // it is 0 until the stream's first media
 	a.noteConnection(settings, r, now)
 	a.setState(Running)
 	a.scheduleDurationLimit()
@@ -254,7 +256,7 @@ func (a *actor) startSession(ctx context.Context, settings *Live, r Request) (*S
 func (a *actor) noteConnection(settings *Live, r Request, now time.Time) {
 	switch limit := lowerLimit(settings.Limits.BitRate, r.MaxBitRate); {
 	case r.Fallback: // it must not clear the encoder's health findings
-	case r.previous != nil:
+	case r.previous != nil: // the encoder has moved between the stream and its rehearsal
 		a.vitals.Continue(r.previous.actor.vitals, limit)
 	default:
 		a.vitals.Connected(now, limit)
@@ -326,15 +328,16 @@ func (a *actor) dropPreviousBroadcast(ctx context.Context, stream *live.Stream, 
 func (a *actor) startRecording(ctx context.Context, open *OpenBroadcast, stream *live.Stream) {
 	a.mu.Lock()
 	isRecording := a.recording != nil
-	// A recording that began as a backup of another node's stream accepts only that node's epochs.
-	// This node is now the ingest node and ends the recording itself, so remove that limit.
-	limitEpoch(a.recording, math.MaxUint64)
+	// A shadow recording, which began as a backup of another node's stream, accepts only that node's
+	// epochs. This node is now the ingest node and ends the recording itself, so remove that limit.
+	const noEpochLimit = math.MaxUint64
+	limitEpoch(a.recording, noEpochLimit)
 	a.mu.Unlock()
 	if isRecording || !open.Live.Record || a.lives.Recorder == nil {
 		return
 	}
 	r := a.lives.takeShadowRecording(a.id, open.Session)
-	limitEpoch(r, math.MaxUint64)
+	limitEpoch(r, noEpochLimit)
 	if r == nil {
 		var err error
 		if r, err = a.lives.Recorder.Record(ctx, stream, &open.Live, open.Session, stream.Position().Segment); err != nil {

@@ -20,15 +20,16 @@ func (a *actor) sessionEnded(s *Session, departure DisconnectReason) {
 	}
 	now := time.Now()
 	a.session = nil
-	a.decidedEpoch = s.epoch
+	a.decidedEpoch = s.epoch // this node has decided which of that epoch's segments are unrecorded
 	a.delivered.extend(s.delivered)
-	hasStopped := s.presenterHasStopped(departure)
-	handsOver := hasStopped && hasFallback
+	pressedStop := s.presenterHasStopped(departure)
+	// An Icecast presenter's Stop looks like a lost connection. It is no loss if the fallback follows.
+	handsOver := pressedStop && hasFallback
 	a.sourceLost, a.departure = departure == Lost && !handsOver, departure
 	a.vitals.Disconnected(now, !a.sourceLost)
 	a.playedShow = s.request.Show
 	if s.presenter != "" {
-		a.lastPresenter = Departure{Name: s.presenter, At: now, Reason: departure, HasStopped: hasStopped}
+		a.lastPresenter = Departure{Name: s.presenter, At: now, Reason: departure, HasStopped: pressedStop}
 	}
 	a.lives.Log.Info("encoder disconnected", "live", a.settings.Name, "epoch", s.epoch.String(), "departure", departure.String(),
 		"lasted", now.Sub(a.stateChangedAt).Round(time.Second))
@@ -62,7 +63,7 @@ func (a *actor) scheduleEndAfter(departure DisconnectReason, hasFallback bool) {
 // handleUnknownOpen handles an encoder that was rejected after its broadcast may have been opened
 // in the register. Such a broadcast must still be ended, so an end or a later check is scheduled.
 // Nothing is needed if the node is stopping or the actor already has an open broadcast.
-func (a *actor) handleUnknownOpen(open *OpenBroadcast, reason error) {
+func (a *actor) handleUnknownOpen(open *OpenBroadcast, rejection error) {
 	a.mu.Lock()
 	defer a.mu.Unlock()
 	var refusal *Refusal
@@ -73,7 +74,7 @@ func (a *actor) handleUnknownOpen(open *OpenBroadcast, reason error) {
 	case open.Session != "":
 		a.awaitEncoder(open)
 	// Unlike a refusal, any other error leaves open whether the write was applied.
-	case !errors.As(reason, &refusal):
+	case !errors.As(rejection, &refusal):
 		a.schedule(unknownOutcomeWait, a.resolveUnknownOpen)
 	}
 }

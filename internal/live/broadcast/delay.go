@@ -53,9 +53,10 @@ func (s *Status) ViewerState() State {
 // broadcast, under a safety delay.
 func (s *Status) PlaysPrevious() bool { return s.Playout != nil && s.Playout.Previous }
 
-// delayEnd journals the end of a broadcast whose delayed viewers have yet to reach it, and reports
-// whether it did. The broadcast is then over on this node, and still live for the catalog and for
-// remote instances. The caller must hold a.transition.
+// delayEnd puts off committing the end of a broadcast whose delayed viewers have yet to reach it, and
+// reports whether it did. The end waits in the journal, this node's file of uncommitted changes. The
+// broadcast is then over on this node, and still live for the catalog and for remote instances. The
+// caller must hold a.transition.
 func (a *actor) delayEnd(ctx context.Context, session string, o Outcome) bool {
 	delay := a.lives.Delays.InEffect(a.id)
 	// The end need not wait if no node delays the stream, if this node is itself the one that plays
@@ -72,7 +73,7 @@ func (e journalEntry) isDelayed() bool { return time.Now().Before(e.Outcome.notB
 
 // EndDelayed reports whether delayed viewers are still watching a broadcast that has ended here.
 func (l *Lives) EndDelayed() bool {
-	return slices.ContainsFunc(l.journal.listEnded(""), journalEntry.isDelayed)
+	return slices.ContainsFunc(l.journal.listEnded(allStreams), journalEntry.isDelayed)
 }
 
 // CommitDelayedEnd commits the end of a stream's broadcast without waiting for its delayed viewers.
@@ -80,7 +81,8 @@ func (l *Lives) EndDelayed() bool {
 func (l *Lives) CommitDelayedEnd(ctx context.Context, id media.LiveID) error {
 	isDue := func(e journalEntry) bool {
 		hasSafetyDelay := !e.Outcome.notBefore.IsZero()
-		return e.Opened || hasSafetyDelay
+		isOpenInRegister := e.Opened
+		return isOpenInRegister || hasSafetyDelay
 	}
 	if !slices.ContainsFunc(l.journal.listEnded(id), isDue) {
 		return nil
@@ -113,7 +115,7 @@ func (l *Lives) takeOverEarly(ctx context.Context, id media.LiveID) error {
 	open, err := l.cachedOpen(ctx, c)
 	if i := slices.IndexFunc(open, func(o OpenBroadcast) bool { return o.Live.ID == id }); i >= 0 {
 		if a, ok := l.ensureActor(&open[i].Live); ok {
-			standingIn := owner.Node != c.Self()
+			standingIn := owner.Node != c.Self() // this node keeps the broadcast open without holding the claim
 			a.takeOver(&open[i], owner, standingIn)
 		}
 	}

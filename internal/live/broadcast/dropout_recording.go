@@ -65,15 +65,15 @@ func (a *actor) mayHaveDropout(show string, stream *live.Stream) bool {
 	// isHere means that this node still runs the stream.
 	isHere := a.stream == stream && !a.stopped && !a.dropped && !a.takenOver
 	isOpen := a.broadcastUUID == show && a.state.IsOpen()
-	source, isNextShow := a.session, a.dropoutsOf != show
+	source, recordsOtherShow := a.session, a.dropoutsOf != show
 	a.mu.Unlock()
 	if !isHere {
 		return false
 	}
-	// The show's session may be over while flagged segments still follow: the last one is completed
-	// only after the cut that ends a dropout.
-	isLastFallback := source != nil && source.request.isFiller() && !isNextShow
-	return isOpen || isLastFallback && (source.inDropout.Load() || endsUnrecorded(stream))
+	// The show's session may be over while unrecorded segments of its fallback still follow. The last
+	// one is completed only after the recording has rolled over to the next session.
+	isShowsFallback := source != nil && source.request.isFiller() && !recordsOtherShow
+	return isOpen || isShowsFallback && (source.inDropout.Load() || endsUnrecorded(stream))
 }
 
 func endsUnrecorded(stream *live.Stream) bool {

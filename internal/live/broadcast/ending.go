@@ -51,7 +51,7 @@ func (a *actor) stopTimer() {
 // scheduleEnd schedules the end of the broadcast after d. The caller must hold a.mu.
 func (a *actor) scheduleEnd(d time.Duration, reason EndReason) {
 	a.schedule(d, func() {
-		if a.extendBreak(reason) {
+		if a.extendBreak(reason) { // the stream allows a longer absence, and the timer is set again
 			return
 		}
 		if err := a.end(a.lives.workCtx, reason); err != nil && !errors.Is(err, ErrNotRunning) && !errors.Is(err, ErrSuperseded) {
@@ -91,7 +91,7 @@ func (a *actor) end(ctx context.Context, reason EndReason) error {
 	if err := a.checkMayEnd(ctx, reason); err != nil {
 		return err
 	}
-	a.adoptRollover(ctx)
+	a.adoptRollover(ctx) // if the recording has rolled over unnoticed, the new session is the one to end
 	// If the end was requested, keep the media that has already reached this machine. Otherwise the
 	// encoder gets one second to flush.
 	if s != nil && reason.isRequested() {
@@ -222,9 +222,10 @@ func (a *actor) addOwnership(outcome *Outcome, broadcastUUID string) {
 	a.mu.Lock()
 	defer a.mu.Unlock()
 	outcome.Epoch, outcome.Rehearsal = a.epoch, a.settings.leavesNoRecord()
-	// endedForOwner names a broadcast that this node ends in place of its unreachable ingest node.
-	// abandoned names it too if the reason is that a venue's node never came back.
+	// If this node ends the broadcast in place of its unreachable ingest node, that node may have
+	// recorded more.
 	outcome.Partial = a.endedForOwner == broadcastUUID
+	// If the reason is that a venue's node never came back, that node may even still be broadcasting.
 	if a.abandoned == broadcastUUID {
 		outcome.UnreachableNode = a.owner
 	}
@@ -241,8 +242,8 @@ func (a *actor) shouldPostponeEnd(ctx context.Context, err error, firstAttempt t
 }
 
 // mayPostponeEnd reports whether the end of a broadcast may move to the journal at any point. That
-// is not allowed if this node ends the broadcast for an unreachable node, because it must first
-// settle what the replay may lack.
+// needs Options.Provisional, which lets the node work without quorum or disk. It is not allowed if this
+// node ends the broadcast for an unreachable node, because it must first settle what the replay may lack.
 func (a *actor) mayPostponeEnd(broadcastUUID string) bool {
 	a.mu.Lock()
 	defer a.mu.Unlock()
@@ -253,9 +254,10 @@ func (a *actor) mayPostponeEnd(broadcastUUID string) bool {
 // error or a full disk may be temporary. After that it returns an Outcome with the error. The files
 // stay where they are, and become the replay once they can be read.
 //
-// If a running recording waits for its disk until waitCtx ends, or for finishTimeout, the Outcome is
-// unfinished.
-func (a *actor) finishWithRetry(waitCtx, ctx context.Context, broadcastUUID string, at time.Time) (Outcome, error) {
+// A waiting encoder may cancel waitCtx, whereas nodeCtx ends only if the node gives up. If a running
+// recording waits for its disk until waitCtx ends, or for finishTimeout, it is returned in
+// Outcome.unfinished, for awaitRecording to complete.
+func (a *actor) finishWithRetry(waitCtx, nodeCtx context.Context, broadcastUUID string, at time.Time) (Outcome, error) {
 	outcome := Outcome{At: at}
 	a.mu.Lock()
 	running := a.recording
@@ -263,9 +265,9 @@ func (a *actor) finishWithRetry(waitCtx, ctx context.Context, broadcastUUID stri
 	waitCtx, cancel := context.WithTimeout(waitCtx, finishTimeout)
 	defer cancel()
 	// The Finish of a running recording can be interrupted and called again later. Recorder.Recover,
-	// which is used if none is running, cannot. In that case, wait for as long as ctx allows.
+	// which is used if none is running, cannot. In that case, wait for as long as nodeCtx allows.
 	if running == nil || !a.mayPostponeEnd(broadcastUUID) {
-		waitCtx = ctx
+		waitCtx = nodeCtx
 	}
 	deadline := time.Now().Add(finishRetryTimeout)
 	backoff := retry.Backoff{Min: minBackoff, Max: maxBackoff}
@@ -275,7 +277,7 @@ func (a *actor) finishWithRetry(waitCtx, ctx context.Context, broadcastUUID stri
 		if err == nil {
 			return outcome, nil
 		}
-		if waitCtx.Err() != nil && ctx.Err() == nil {
+		if waitCtx.Err() != nil && nodeCtx.Err() == nil {
 			// The disk hangs. awaitRecording replaces this error with the real result. The error
 			// stays in the journal only if the node restarts before that.
 			return Outcome{At: at, Error: finishFailure(diskio.ErrHanging), unfinished: running}, nil

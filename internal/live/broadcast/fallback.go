@@ -125,11 +125,11 @@ func (a *actor) claimForFallback(ctx context.Context, c Cluster) (media.Epoch, m
 	if standingIn && owner != "" && !c.Dead(ctx, owner) {
 		return media.Epoch{}, media.Position{}, ErrFallbackNotNeeded
 	}
-	terms := ClaimConditions{May: requireNoEncoders}
+	conditions := ClaimConditions{May: requireNoEncoders}
 	if lastEpoch.P == 0 { // the last claim was committed, not provisional
-		terms.Last = &lastEpoch
+		conditions.Last = &lastEpoch // the new claim fails if there has been another since
 	}
-	e, at, err := c.ClaimIf(ctx, a.id, terms)
+	e, at, err := c.ClaimIf(ctx, a.id, conditions)
 	switch {
 	case errors.Is(err, errOwnerAlive), errors.Is(err, ErrSuperseded):
 		err = ErrFallbackNotNeeded

@@ -28,9 +28,9 @@ const (
 // Feed forwards one encoder's media to its current Session. If the session belongs to a
 // rehearsal, the feed moves to a session of the public stream at the first keyframe after the owner
 // presses "Go live", without the encoder noticing. When the broadcast is paused, the feed moves
-// back to the rehearsal at once. A language's feed moves whenever Register.ByKey names another
-// stream. The caller must call Split before each frame. A Feed has the same concurrency rules as a
-// Session.
+// back to the rehearsal at once. The feed of a language (an interpreter's audio) moves whenever
+// Register.ByKey names another stream. The caller must call Split before each frame. A Feed has the
+// same concurrency rules as a Session.
 type Feed struct {
 	lives   *Lives
 	stream  media.LiveID
@@ -40,8 +40,8 @@ type Feed struct {
 
 	// Split sets these two fields, and the next Begin acts on them. They cannot take effect sooner,
 	// because the caller may still send frames that pad the end of the current run.
-	next          *Session
-	stopsSkipping bool // see Session.skippingSince
+	next          *Session // the session to move to, or nil
+	stopsSkipping bool     // the session has been dropping media until a keyframe, and now accepts it again
 
 	announced       vitals.Announcement
 	isLanguage      bool
@@ -97,6 +97,7 @@ func (f *Feed) Split(canStart bool) (bool, error) {
 	}
 	since := current.skippingSince
 	if since.IsZero() {
+		// If this node has claimed the stream again, the new epoch needs a new run too.
 		return current.isSwitchDue(canStart, now), nil
 	}
 	// The session is dropping media until a keyframe. A new run begins at that keyframe, or at any
@@ -133,7 +134,8 @@ func (f *Feed) openNext(current *Session) error {
 	case errors.Is(err, errWithdrawn): // the move is no longer wanted, so the feed stays
 	case errors.Is(err, ErrKeyInUse), errors.Is(err, ErrStopping), errors.Is(err, errDraining):
 		return err
-	// A one-time stream loses its keys when it ends, which is also when its languages move.
+	// The encoder has nowhere to move to. For example, a one-time stream loses its keys when it ends,
+	// which is also when its languages would move.
 	case !f.rehearsing && errors.Is(err, ErrUnknownKey), f.isLanguage && refused:
 		return ErrExpelled
 	case !f.rehearsing: // a paused broadcast must not stay on the air
@@ -153,10 +155,11 @@ func (f *Feed) completeMove() {
 	current := f.session.Load()
 	// A feed leaves a public stream only for a break, in which it feeds the rehearsal. A language
 	// has no rehearsal.
-	current.paused = !f.rehearsing && !f.isLanguage
+	startsBreak := !f.rehearsing && !f.isLanguage
+	current.paused = startsBreak
 	current.Close(CleanStop)
 	f.session.Store(f.next)
-	f.next, f.rehearsing, f.onBreak = nil, current.paused, current.paused
+	f.next, f.rehearsing, f.onBreak = nil, startsBreak, startsBreak
 	f.Announced(f.announced)
 }
 

@@ -120,9 +120,12 @@ func (j *journal) list() []journalEntry {
 	return slices.Clone(j.entries)
 }
 
-// listEnded returns the ended broadcasts of a stream, or of all streams if id is "".
+// allStreams takes the place of a stream's ID in listEnded and commitJournal.
+const allStreams media.LiveID = ""
+
+// listEnded returns the ended broadcasts of a stream, or of allStreams.
 func (j *journal) listEnded(id media.LiveID) []journalEntry {
-	return slices.DeleteFunc(j.list(), func(entry journalEntry) bool { return !entry.Over || id != "" && entry.Live.ID != id })
+	return slices.DeleteFunc(j.list(), func(entry journalEntry) bool { return !entry.Over || id != allStreams && entry.Live.ID != id })
 }
 
 func (j *journal) get(session string) (journalEntry, bool) {

@@ -23,7 +23,7 @@ const retryInterval = 2 * time.Second
 // commitJournalAsync commits the journaled broadcasts and merges their recordings, in the
 // background.
 func (w *watcher) commitJournalAsync(now time.Time) {
-	if now.Sub(w.lastCommitAttempt) < retryInterval || len(w.journal.listEnded("")) == 0 {
+	if now.Sub(w.lastCommitAttempt) < retryInterval || len(w.journal.listEnded(allStreams)) == 0 {
 		return
 	}
 	w.lastCommitAttempt = now
@@ -40,12 +40,12 @@ func (w *watcher) commitAndMerge(ctx context.Context) {
 		return // an earlier merge is still running
 	}
 	timeoutCtx, cancel := context.WithTimeout(ctx, finishRetryTimeout)
-	err := w.commitJournal(timeoutCtx, "")
+	err := w.commitJournal(timeoutCtx, allStreams)
 	cancel()
 	if err != nil && !isQuorumError(err) && ctx.Err() == nil {
 		w.Log.Warn("failed to commit broadcast; retrying", "error", err)
 	}
-	for _, entry := range w.journal.listEnded("") {
+	for _, entry := range w.journal.listEnded(allStreams) {
 		if entry.Into == "" {
 			continue
 		}
@@ -56,8 +56,8 @@ func (w *watcher) commitAndMerge(ctx context.Context) {
 	}
 }
 
-// commitJournal writes the ended broadcasts in the journal to the register, oldest first. If id is
-// not "", it commits only the broadcasts of that stream, and does not wait for a safety delay.
+// commitJournal writes the ended broadcasts in the journal to the register, oldest first. Unless id is
+// allStreams, it commits only the broadcasts of that stream, and does not wait for a safety delay.
 func (l *Lives) commitJournal(ctx context.Context, id media.LiveID) error {
 	if len(l.journal.listEnded(id)) == 0 {
 		return nil
@@ -70,10 +70,10 @@ func (l *Lives) commitJournal(ctx context.Context, id media.LiveID) error {
 	}
 	for _, entry := range l.journal.listEnded(id) {
 		if entry.Into != "" {
-			continue // commitJournalAsync merges its recording
+			continue // commitAndMerge merges its recording
 		}
 		// Viewers behind a safety delay have not reached the end yet.
-		if id == "" && entry.isDelayed() {
+		if id == allStreams && entry.isDelayed() {
 			continue
 		}
 		mergeTarget, err := l.commitEntry(ctx, &entry)
@@ -100,19 +100,18 @@ func (l *Lives) commitEntry(ctx context.Context, entry *journalEntry) (mergeTarg
 		return "", err
 	}
 	entry.Outcome.Epoch, entry.Outcome.Rehearsal = entry.Epoch, entry.Live.leavesNoRecord()
-	c := l.cluster()
+	c := l.cluster() // nil if there are no other nodes
 	if c != nil {
 		timeoutCtx, cancel := context.WithTimeout(ctx, minTakeoverWait)
 		defer cancel()
 		err := c.ReadBarrier(timeoutCtx)
-		// Without quorum the barrier fails. Continue anyway if the register can queue the end, as
-		// for an end that was in the journal only because of a safety delay.
+		// Without quorum the barrier fails. Continue anyway if the register has the broadcast's start
+		// (Opened) and can queue its end, as for an end that only waited for a safety delay.
 		canQueue := entry.Opened && l.acceptsWithoutQuorum(&entry.Live)
 		if err != nil && !canQueue {
 			return "", err
 		}
 	}
-	// Opened means that the register has the broadcast's start.
 	if entry.Outcome.Rehearsal && !entry.Opened {
 		return "", nil // there is nothing to keep
 	}
@@ -142,7 +141,7 @@ func (l *Lives) openAndEnd(ctx context.Context, entry *journalEntry) (mergeTarge
 	if mergeTarget != "" {
 		return mergeTarget, nil
 	}
-	conflict, err := l.Register.ReplayConflicts(ctx, &entry.Live, "")
+	conflict, err := l.Register.ReplayConflicts(ctx, &entry.Live, newSessionID)
 	if err != nil {
 		return "", err
 	}
@@ -174,6 +173,9 @@ func (l *Lives) openAndEnd(ctx context.Context, entry *journalEntry) (mergeTarge
 	}
 	return "", l.Register.End(ctx, entry.Session, entry.Outcome)
 }
+
+// newSessionID asks Register.ReplayConflicts about a session that the register has yet to open.
+const newSessionID = ""
 
 // Values and prefixes of Refusal.Reason from the register.
 const (

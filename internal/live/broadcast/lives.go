@@ -183,7 +183,7 @@ func (l *Lives) dropActor(a *actor) {
 	}
 	delete(l.actors, a.id)
 	if l.shadowStates[a.id] != nil || l.InUse != nil && l.InUse(a.id) {
-		l.orphans[a.id] = time.Now()
+		l.orphans[a.id] = time.Now() // sweepOrphans checks it again later
 		return
 	}
 	l.Hub.Remove(a.id)
@@ -200,7 +200,7 @@ func (l *Lives) Publish(ctx context.Context, r Request) (*Session, error) {
 		case l.Draining != nil && l.Draining():
 			return nil, errDraining
 		case r.previous != nil && settings.ID == r.previous.StreamID():
-			return nil, errWithdrawn
+			return nil, errWithdrawn // a Feed wants to move, but its key belongs to its current stream again
 		}
 		// A broadcast that was left open before a restart may belong to an earlier event. Decide
 		// that before this encoder joins it.
@@ -265,6 +265,8 @@ func (l *Lives) EndAutomatically(ctx context.Context, id media.LiveID) error {
 }
 
 func (l *Lives) end(ctx context.Context, id media.LiveID, reason EndReason) error {
+	// If this node still plays an unreachable node's broadcast with a safety delay, it must take that
+	// broadcast over before it can end it.
 	if err := l.takeOverEarly(ctx, id); err != nil {
 		return err
 	}

@@ -41,6 +41,7 @@ func isQuorumError(err error) bool {
 // reconnectTimeout returns how long the broadcast waits for its encoder. The caller must hold a.mu.
 func (a *actor) reconnectTimeout() time.Duration {
 	if a.standingIn {
+		// outageRemaining is the extra time for an owner at a venue, which may only have lost its uplink.
 		return a.outageRemaining() + max(a.lives.Config.Grace, minTakeoverWait)
 	}
 	return a.lives.Config.Grace
@@ -56,7 +57,7 @@ func (a *actor) claim(ctx context.Context, settings *Live, isFallback bool) (med
 	if isFallback {
 		return a.claimForFallback(ctx, c)
 	}
-	e, at, err := a.claimFromEncoders(ctx, c, settings, nil)
+	e, at, err := a.claimFromEncoders(ctx, c, settings, nil) // nil: make the claim, instead of only checking it
 	if err != nil && isQuorumError(err) && ctx.Err() == nil && a.lives.Provisional {
 		a.lives.Log.Warn("no quorum; accepting stream provisionally", "live", settings.Name, "error", err)
 		return c.Provisional(ctx, a.id)
@@ -221,7 +222,8 @@ func requireNoEncoders(others []Encoder) error {
 
 // checkOwnership checks that this node still owns the stream, and commits its claim and its
 // broadcast if necessary. It returns ErrSuperseded if another node has taken over. Without quorum,
-// it leaves the check to the Queue, if there is one. The caller must hold a.transition.
+// it skips the check if the register's writes can wait in this node's Queue. The caller must hold
+// a.transition.
 func (a *actor) checkOwnership(ctx context.Context) error {
 	a.mu.Lock()
 	epoch := a.epoch
@@ -335,8 +337,8 @@ func (a *actor) commitOpen(ctx context.Context) error {
 	session, start := local.Session, local.Start
 	// There is a conflict if the stream's replay settings no longer suit the media that was
 	// recorded without quorum. That media must then stay out of the register. Without an encoder,
-	// there is nothing else to commit. The empty session ID stands for a new session.
-	switch conflict, err := a.lives.Register.ReplayConflicts(ctx, &local.Live, ""); {
+	// there is nothing else to commit.
+	switch conflict, err := a.lives.Register.ReplayConflicts(ctx, &local.Live, newSessionID); {
 	case err != nil:
 		return err
 	case conflict && !a.hasSession():
@@ -362,13 +364,13 @@ func (a *actor) commitOpen(ctx context.Context) error {
 	return a.switchBroadcast(ctx, &opened, local.Session)
 }
 
-// switchBroadcast moves the stream from the current broadcast, whose UUID is the last argument, to
+// switchBroadcast moves the stream from the current broadcast, whose UUID is previousUUID, to
 // the target broadcast. If the target has ended, it opens a new broadcast instead. If the current
 // broadcast was never committed, its recording is merged later, so that new media does not have to
 // wait for the merge. The caller must hold a.transition.
 func (a *actor) switchBroadcast(ctx context.Context, target *OpenBroadcast, previousUUID string) error {
-	ended := target.Ended
-	if ended {
+	targetHadEnded := target.Ended
+	if targetHadEnded {
 		next, err := a.lives.Register.Begin(ctx, &target.Live, uuid.NewString(), time.Now())
 		if err != nil {
 			return err
@@ -380,7 +382,7 @@ func (a *actor) switchBroadcast(ctx context.Context, target *OpenBroadcast, prev
 	}
 	a.mu.Lock()
 	// An ended broadcast was committed, even if this node did not notice.
-	neverCommitted := a.uncommitted && !ended
+	neverCommitted := a.uncommitted && !targetHadEnded
 	entry := journalEntry{
 		OpenBroadcast: OpenBroadcast{Session: previousUUID, Live: a.settings, Start: a.startedAt},
 		Epoch:         a.epoch,

@@ -53,15 +53,15 @@ type restart struct {
 	actor     *actor
 	session   string
 	permanent bool
-	record    absence.Record
-	began     time.Time
-	lastMedia time.Time // when the previous process last wrote to the recording, or zero
+	record    absence.Record // what the previous process last knew of the source
+	began     time.Time      // when this process resumed the broadcast
+	lastMedia time.Time      // when the previous process last wrote to the recording, or zero
 
 	rejoinedAt atomic.Pointer[time.Time] // when a source was let in
 
 	lock         chan struct{} // capacity 1; guards the fields below, and is taken before actor.transition
 	settled      bool
-	sawBreak     bool
+	sawBreak     bool // the broadcast was paused at the latest check
 	mustWithhold bool // a source was let in without quorum, and the replay is not private yet
 }
 
@@ -166,8 +166,8 @@ func (r *restart) watch(ctx context.Context) {
 			l.Log.Warn("failed to check a broadcast from before the restart; retrying", "live", r.actor.liveName(), "error", err)
 		}
 		delay = restartPollInterval
-		// Keep polling quickly while a late end is still likely to be possible. Back off
-		// afterwards.
+		// Poll quickly for lateEndWindow, during which review may still end the broadcast. Back off
+		// afterwards, and after an error.
 		isUrgent := err == nil && time.Since(r.began) <= lateEndWindow
 		if !isUrgent {
 			delay = backoff.Next()
@@ -175,7 +175,8 @@ func (r *restart) watch(ctx context.Context) {
 	}
 }
 
-// judge decides and acts once. It reports whether the question is settled.
+// judge decides and acts once. It reports whether the question is settled. connecting is true if a
+// source is waiting to join.
 func (r *restart) judge(ctx context.Context, connecting bool) (settled bool, err error) {
 	select {
 	case r.lock <- struct{}{}:
@@ -200,11 +201,11 @@ func (r *restart) judge(ctx context.Context, connecting bool) (settled bool, err
 	return true, nil
 }
 
-// isOpenQuestion reports whether the broadcast is still open here, and its owner has not chosen to
-// resume it. The caller must hold r.lock.
+// isOpenQuestion reports whether the broadcast is still open here, and the user has not resumed it
+// after a break. It updates r.sawBreak. The caller must hold r.lock.
 func (r *restart) isOpenQuestion() bool {
 	isPaused := r.actor.isPaused()
-	// A break that was seen earlier and is now over shows that the owner has resumed the broadcast.
+	// A break that was seen earlier and is now over shows that the user has resumed the broadcast.
 	isResumed := r.sawBreak && !isPaused
 	r.sawBreak = isPaused
 	return !isResumed && r.actor.isOpen() && r.actor.currentBroadcast() == r.session
@@ -292,9 +293,10 @@ func (r *restart) reportDowntime(s absence.Situation) {
 	if s.Source != absence.Sending || s.OnBreak {
 		return // the restart interrupted nothing
 	}
-	// The record is refreshed only once a minute, so the recording may show a later sign of life.
-	outlived := min(max(r.lastMedia.Sub(r.record.At.Wall), 0), sourceLogInterval)
-	r.actor.vitals.AddDowntime(max(s.Downtime.Duration-outlived, 0) + s.Waited)
+	// s.Downtime counts from the record, which is refreshed only once a minute. The last write to the
+	// recording may show that the previous process ran for a little longer.
+	ranAfterRecord := min(max(r.lastMedia.Sub(r.record.At.Wall), 0), sourceLogInterval)
+	r.actor.vitals.AddDowntime(max(s.Downtime.Duration-ranAfterRecord, 0) + s.Waited)
 }
 
 func (r *restart) situation(ctx context.Context, connecting bool) (absence.Situation, error) {

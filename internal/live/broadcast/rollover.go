@@ -39,7 +39,7 @@ type RolloverPolicy struct {
 	Length   time.Duration // rolls over at this duration
 	MaxBytes int64         // rolls over early at this size; 0 for no limit
 
-	cut *Cut // replaces the other fields
+	cut *Cut // a rollover that was requested at a certain point; if set, the other fields are ignored
 }
 
 // Split describes a recording that a rollover has ended. The broadcast continues under the UUID
@@ -150,7 +150,7 @@ func (a *actor) startRollover(ctx context.Context, recording Recording, stream *
 }
 
 // retryRollover commits the rollover of a recording that is already split. It does nothing while the
-// recording before the split is unfinished.
+// recording before the split is unfinished, which awaitPrevious waits for.
 func (a *actor) retryRollover(ctx context.Context, pending *splitRecording) error {
 	if !pending.awaitPrevious(ctx, rolloverTimeout) {
 		return nil
@@ -195,25 +195,26 @@ func splitPoint(stream *live.Stream, p Progress, policy RolloverPolicy) (segment
 	if w == nil || policy.Length <= 0 {
 		return 0, false
 	}
-	// tail is the media from the chosen segment on, which will belong to the next recording.
-	var tail, total time.Duration
+	// tail is the duration from the chosen segment on, which will belong to the next recording. scanned
+	// is that of the complete segments that the loop has passed. An Independent one starts with a keyframe.
+	var tail, scanned time.Duration
 	for _, s := range slices.Backward(w.Retained()) {
 		if !s.Complete {
 			continue
 		}
-		total += s.Duration
+		scanned += s.Duration
 		if tail == 0 || s.Independent {
-			segment, tail = s.Number, total
+			segment, tail = s.Number, scanned
 		}
 		if s.Independent {
 			break
 		}
 	}
-	length := p.Duration - tail
-	tooLarge := policy.MaxBytes > 0 && p.Bytes >= policy.MaxBytes && length >= minRolloverLength
+	lengthBeforeSplit := p.Duration - tail
+	tooLarge := policy.MaxBytes > 0 && p.Bytes >= policy.MaxBytes && lengthBeforeSplit >= minRolloverLength
 	// The rollover is due if a complete segment was found, the recorder is working, and the
 	// recording before that segment has reached its length or size limit.
-	return segment, tail > 0 && p.Err == nil && (length >= policy.Length || tooLarge)
+	return segment, tail > 0 && p.Err == nil && (lengthBeforeSplit >= policy.Length || tooLarge)
 }
 
 // split starts the next recording and truncates the current recording r at the segment where the
@@ -261,8 +262,8 @@ func (p Progress) estimate() Recorded {
 	return Recorded{Duration: p.Duration, Bytes: p.Bytes, Fallback: p.Fallback}
 }
 
-// awaitFirstSegment waits until r has passed a segment or reports an error, for at most
-// rolloverTimeout.
+// awaitFirstSegment waits until r has written a segment, has skipped an unrecorded one, or reports an
+// error, for at most rolloverTimeout.
 func awaitFirstSegment(ctx context.Context, r Recording) {
 	ctx, cancel := context.WithTimeout(ctx, rolloverTimeout)
 	defer cancel()

@@ -259,7 +259,7 @@ type output struct{ *Session }
 
 // Begin implements Output.
 func (o output) Begin(i *media.Init) error {
-	if o.request.isFiller() {
+	if o.request.isFiller() { // a fallback without a scheduled show; unrelated to the filler segments below
 		i.Reason = media.ReasonFallback
 	}
 	// The stream has an earlier init if this session resumes a broadcast or this is not its first
@@ -267,8 +267,9 @@ func (o output) Begin(i *media.Init) error {
 	if o.resumed || i.Index > 0 {
 		reuseInit(i, o.stream.Info().Init)
 	}
-	// Compute how many filler segments precede this run. The number must not be lower than the
-	// number that any node has listed.
+	// Filler segments show a still frame during a break. i.Fillers is how many of them precede this run,
+	// and must not be lower than the number that any node has listed. local has this node's count, and
+	// o.omitted that of all nodes. i.CountsFillers allows fillers after this run.
 	local := o.stream.Position().Omitted
 	canFill := o.actor.lives.SupportsFillers
 	i.Fillers, i.CountsFillers = max(o.omitted.Fillers, local.Fillers), canFill == nil || canFill()
@@ -279,7 +280,7 @@ func (o output) Begin(i *media.Init) error {
 	// This is the first run after a break, so the fillers of that break must be added.
 	if o.resumed && i.Index == 0 {
 		i.Fillers = max(i.Fillers, o.stream.FillersOnReconnect())
-		if local.Away == 0 { // this node has not seen the break itself
+		if local.Away == 0 { // Away is the break's length so far, so this node has not seen the break itself
 			i.Fillers = max(i.Fillers, live.FillersSince(o.omitted, time.Since(o.claimedAt)))
 		}
 	}

@@ -18,7 +18,7 @@ type shadowState struct {
 	// before this node became the shadow, or while it was cut off.
 	filledGaps   int    // Progress.Gaps before the last fetch
 	firstSegment uint64 // the first segment recorded here
-	backfilled   bool   // nothing more needs to be fetched
+	backfilled   bool   // nothing needs to be fetched, unless there are more gaps than filledGaps
 	backfilling  bool   // a fetch is running
 	lastAttempt  time.Time
 }
@@ -36,10 +36,11 @@ func (l *Lives) shadowStream(ctx context.Context, open *OpenBroadcast, owner str
 		return
 	}
 	l.mu.Lock()
-	previous := *shadow
+	previous := *shadow // a copy, for use without the lock
 	isRecording := shadow.recording != nil && shadow.session == open.Session && shadow.stream == stream
 	if isRecording && epoch > 0 {
-		// Set the limit under the lock, so that it cannot be set after a handover.
+		// Keep later epochs, which may belong to another broadcast, out of the recording. The lock
+		// ensures that this does not happen after takeShadowRecording has handed the recording over.
 		limitEpoch(shadow.recording, epoch)
 	}
 	l.mu.Unlock()
@@ -71,8 +72,8 @@ func (l *Lives) shadowStream(ctx context.Context, open *OpenBroadcast, owner str
 	l.mu.Lock()
 	shadow.session, shadow.stream, shadow.recording = open.Session, stream, r
 	shadow.filledGaps = 0
-	// A recording that is only for rewind (Keep > 0) needs its gaps filled, but not its start.
-	shadow.firstSegment, shadow.backfilled, shadow.lastAttempt = from, open.Live.Keep > 0, time.Time{}
+	isOnlyForRewind := open.Live.Keep > 0 // such a recording needs its gaps filled, but not its start
+	shadow.firstSegment, shadow.backfilled, shadow.lastAttempt = from, isOnlyForRewind, time.Time{}
 	l.mu.Unlock()
 }
 

@@ -48,6 +48,7 @@ func (a *actor) cutAndUnlock(ctx context.Context, s *Session) {
 	canCommit := isClaimCommitted || a.acceptsWithoutQuorum()
 	ctx = context.WithoutCancel(ctx)
 	cuts := a.lives.Rollovers
+	// s.continues means that the source joins a broadcast that was already open.
 	mayNeedCut := cuts != nil && s.continues && cuts.SeparatesFallback(ctx, a.id)
 	if !mayNeedCut || !a.commitPending(ctx, canCommit) {
 		a.unlockTransition()
@@ -166,9 +167,9 @@ func (a *actor) needsCut(ctx context.Context, s *Session, session string, record
 	switch {
 	case recorded == nil || recorded.Duration == 0:
 		return false
-	case s.request.isFiller():
+	case s.request.isFiller(): // the fallback starts, so cut if it follows a live source
 		return !recorded.Fallback
-	case recorded.Fallback:
+	case recorded.Fallback: // a live source follows the fallback
 		return a.cutLimiter.allow(1, time.Now())
 	}
 	return a.lives.Rollovers.ShowEnded(ctx, a.id, session)

@@ -103,11 +103,10 @@ func (a *actor) sourceRecord() (session string, record absence.Record, ok bool) 
 	a.mu.Lock()
 	defer a.mu.Unlock()
 	record = absence.Record{At: now, Source: absence.Sending, Epoch: a.epoch.N}
-	// left is when the source's absence began. A pause does not count, so it moves that time
-	// forward.
-	left := a.stateChangedAt
-	if a.pausedAt.After(left) {
-		left = a.pausedAt
+	// A pause does not count as an absence, so it moves the absence's start forward.
+	absentSince := a.stateChangedAt
+	if a.pausedAt.After(absentSince) {
+		absentSince = a.pausedAt
 	}
 	switch {
 	case a.settings.leavesNoRecord():
@@ -120,12 +119,14 @@ func (a *actor) sourceRecord() (session string, record absence.Record, ok bool) 
 	case a.session != nil && a.session.stalled():
 		record.Source, record.Absent = absence.Lost, a.session.silence()
 	case a.session != nil: // the source is sending
-	case a.standingIn || a.departure == 0: // this process has not seen the source leave
-		record.Absent = time.Since(left)
+	// This process has not seen the source leave: it only keeps the broadcast open without the claim, or
+	// no source has left it yet. The source therefore still counts as Sending.
+	case a.standingIn || a.departure == 0:
+		record.Absent = time.Since(absentSince)
 	case a.departure == CleanStop:
-		record.Source, record.Absent = absence.Stopped, time.Since(left)
+		record.Source, record.Absent = absence.Stopped, time.Since(absentSince)
 	default:
-		record.Source, record.Absent = absence.Lost, time.Since(left)
+		record.Source, record.Absent = absence.Lost, time.Since(absentSince)
 	}
 	return a.broadcastUUID, record, true
 }

@@ -39,9 +39,9 @@ func (s *Session) Flush(flush func() error) {
 	s.flushing = false
 }
 
-// timelineEnd returns the time at which a stream's buffered media ends, or 0 if it has none. If the
-// video was not padded at its end (see bframes.IsPadded), the result is at least the presentation
-// end of the last reordered frame.
+// timelineEnd returns the time at which a stream's buffered media ends, or 0 if it has none. A video
+// frame may be shown later than it is decoded. Unless the video was padded at its end to make up for
+// that (see bframes.IsPadded), the result is at least the time until which any frame is shown.
 func timelineEnd(stream *live.Stream) time.Duration {
 	w := stream.Window(media.Main)
 	if w == nil || len(w.Segments) == 0 {

@@ -72,11 +72,11 @@ func (a *actor) confirmIfUnsettled() {
 // watcher holds Run's state between checks.
 type watcher struct {
 	*Lives
-	index             uint64
+	index             uint64 // the index at the latest check
 	emptyIndex        uint64 // the latest index at which no broadcast was open, or 0
 	lastCheck         time.Time
 	lastCommitAttempt time.Time // the last attempt to commit the journal
-	failing           bool
+	failing           bool      // the last checkAll failed
 }
 
 // poll runs the checks that are due, and returns the delay until the next poll.
@@ -148,16 +148,17 @@ func (a *actor) checkClaim(ctx context.Context, c Cluster) {
 	}
 	a.mu.Lock()
 	claimedElsewhere := owner.Node != c.Self() && owner.Node != "" && owner.Epoch.Compare(a.epoch) > 0
-	// Other nodes now drop this node's provisional epoch, but the claimant may have lost its
-	// encoder. Try to commit the claim at once, which decides who keeps the stream.
-	unsettled := claimedElsewhere && a.epoch.P > 0 && a.session != nil
-	shouldConfirm := unsettled && !a.busy && !a.stopped
+	// With a provisional claim and an encoder, this node may still keep the stream, because the other
+	// node may have lost its encoder. Committing the claim decides that. It is tried at once, because
+	// other nodes now drop this node's media.
+	mayKeepStream := claimedElsewhere && a.epoch.P > 0 && a.session != nil
+	shouldConfirm := mayKeepStream && !a.busy && !a.stopped
 	a.busy = a.busy || shouldConfirm
 	a.mu.Unlock()
 	switch {
 	case shouldConfirm:
 		a.lives.goBackground(func(ctx context.Context) { a.confirmBroadcast(ctx, c) })
-	case claimedElsewhere && !unsettled:
+	case claimedElsewhere && !mayKeepStream:
 		a.relinquish("claimed by " + owner.Node)
 	}
 }
@@ -186,9 +187,10 @@ func (w *watcher) checkAll(ctx context.Context, c Cluster, actors []*actor, time
 		w.updateResponsibility(open, owner, c)
 		if owner.Node != c.Self() && (owner.Shadow == c.Self() || w.Delays.Applies(open.Live.ID, owner.Node)) {
 			shadowed[open.Live.ID] = true
+			const uncertainEpoch = 0
 			epoch := owner.Epoch.N
 			if c.Index() != w.index {
-				epoch = 0 // the claim may be newer than the list of open broadcasts
+				epoch = uncertainEpoch // the claim may be newer than the list of open broadcasts
 			}
 			w.shadowStream(ctx, open, owner.Node, epoch)
 		}
@@ -313,8 +315,8 @@ func (a *actor) takeOver(open *OpenBroadcast, owner Owner, standingIn bool) {
 	// (standingIn): this node's end was then never committed, so the broadcast is really still
 	// open, unless the end is waiting in the Queue.
 	endedHere := a.state == Ended && a.broadcastUUID == open.Session
-	ended := endedHere && (!standingIn || a.lives.Queue.HasSession(open.Session))
-	if a.stopped || a.dropped || a.state == Running || a.state == Interrupted || ended {
+	mustStayEnded := endedHere && (!standingIn || a.lives.Queue.HasSession(open.Session))
+	if a.stopped || a.dropped || a.state == Running || a.state == Interrupted || mustStayEnded {
 		return
 	}
 	a.standingIn, a.owner, a.epoch = standingIn, owner.Node, owner.Epoch
@@ -323,7 +325,7 @@ func (a *actor) takeOver(open *OpenBroadcast, owner Owner, standingIn bool) {
 		a.stream = s
 	}
 	a.recording = a.lives.takeShadowRecording(a.id, open.Session)
-	limitEpoch(a.recording, owner.Epoch.N)
+	limitEpoch(a.recording, owner.Epoch.N) // later epochs may belong to another broadcast
 	a.awaitEncoder(open)
 	a.lives.Log.Info("ingest node lost; waiting for the encoder to reconnect", "live", a.settings.Name, "node", owner.Node)
 }

@@ -18,12 +18,12 @@ func (a *actor) reconcile(ctx context.Context, c Cluster, openSessions map[strin
 	uncommitted := a.uncommitted
 	endedInRegister := !uncommitted && !openSessions[a.broadcastUUID]
 	shouldRelease := endedInRegister && a.standingIn && a.session == nil
-	// isOwner is also false while the node is stopping, or while an earlier check is still running.
-	isOwner := !a.standingIn && !a.stopped && !a.busy
-	checkShadow := isOwner && timerFired && a.session != nil && !provisional
+	// Only the owner acts, and not while the node is stopping or an earlier check is running (busy).
+	mayAct := !a.standingIn && !a.stopped && !a.busy
+	shouldCheckPeers := mayAct && timerFired && a.session != nil && !provisional
 	// A commit is retried only on the timer, but an end by another node is handled at once.
 	shouldRetryCommit := (provisional || uncommitted) && timerFired
-	shouldConfirm := isOwner && (shouldRetryCommit || endedInRegister)
+	shouldConfirm := mayAct && (shouldRetryCommit || endedInRegister)
 	a.busy = a.busy || shouldConfirm
 	a.mu.Unlock()
 	switch {
@@ -31,7 +31,7 @@ func (a *actor) reconcile(ctx context.Context, c Cluster, openSessions map[strin
 		a.relinquish("broadcast ended")
 	case shouldConfirm:
 		a.lives.goBackground(func(ctx context.Context) { a.confirmBroadcast(ctx, c) })
-	case checkShadow:
+	case shouldCheckPeers:
 		if !a.trySetBusy() {
 			return
 		}
@@ -39,8 +39,8 @@ func (a *actor) reconcile(ctx context.Context, c Cluster, openSessions map[strin
 	}
 }
 
-// checkPeers keeps a shadow assigned to a stream that this node owns, and skips ahead if another
-// node requires it.
+// checkPeers keeps a shadow assigned to a stream that this node owns. If another node has listed
+// higher sequence numbers than the stream has reached, it skips past them instead.
 func (a *actor) checkPeers(ctx context.Context, c Cluster) {
 	defer a.clearBusy()
 	ctx, cancel := context.WithTimeout(ctx, minTakeoverWait)
@@ -73,7 +73,7 @@ func (a *actor) clearBusy() {
 }
 
 // confirmBroadcast settles a provisional claim and makes sure that the register has an open
-// broadcast for the stream.
+// broadcast for the stream. The caller sets a.busy, and confirmBroadcast clears it.
 func (a *actor) confirmBroadcast(ctx context.Context, c Cluster) {
 	defer a.clearBusy()
 	if a.lockTransition(ctx) != nil {
@@ -83,7 +83,7 @@ func (a *actor) confirmBroadcast(ctx context.Context, c Cluster) {
 	if !a.isOpen() {
 		return
 	}
-	ctx, stop := a.interrupter.allow(ctx)
+	ctx, stop := a.interrupter.allow(ctx) // an encoder that waits too long for a.transition cancels ctx
 	defer stop()
 	ctx, cancel := context.WithTimeout(ctx, minTakeoverWait)
 	defer cancel()
