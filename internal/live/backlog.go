@@ -11,7 +11,8 @@ import (
 )
 
 const (
-	// backlogMargin is how long a Backlog keeps an entry after it was due.
+	// backlogMargin is how long a Backlog keeps an entry after it was due. An entry is due, to be
+	// played by delayed viewers, at the age Backlog.Delay.
 	backlogMargin = 12 * time.Second
 	// backlogPreroll is how much overdue media a reader gets when it starts or skips ahead, so that
 	// players can fill their buffers at once.
@@ -79,7 +80,7 @@ type Backlog struct {
 	entries   []BacklogEntry
 	next      uint64 // index of the next entry
 	firstHeld uint64 // chunks below this index have no bytes
-	// firstRecent is the first entry that Update has not compared with the recording.
+	// firstRecent is the index of the first entry that freeRecorded has not handled yet.
 	firstRecent uint64
 	// unrecorded holds the numbers of the segments that a recording may lack.
 	unrecorded map[uint64]bool
@@ -260,7 +261,7 @@ func (s *Stream) addCheckpoint(c *media.Chunk) {
 		return
 	}
 	snap := s.snapshot()
-	snap.Chunks, snap.Groups = c.Seq, nil
+	snap.Chunks, snap.Groups = c.Seq, nil // Chunks is the next chunk's number, and append has already counted c
 	for i := range snap.Renditions {
 		snap.Renditions[i].Segments, snap.Renditions[i].Pending = nil, nil
 	}

@@ -90,8 +90,8 @@ func (s *Stream) breaksAt(now time.Time) Breaks {
 		return b
 	}
 	// Once the encoder has been silent for listingDelay, the last group is final and may be listed.
-	away := s.breaks.silence(now) - listingDelay
-	if away >= 0 {
+	pastListingDelay := s.breaks.silence(now) - listingDelay
+	if pastListingDelay >= 0 {
 		b.finalBelow = s.position.Segment
 	}
 	if n := fillersListedAfter(s.breakDuration(now)); n > 0 {
@@ -118,8 +118,8 @@ func fillersListedAfter(away time.Duration) uint64 {
 }
 
 // FillersSince returns an upper bound on the number of fillers that any node has listed by now. An
-// ingest node uses it if the node has not seen the break itself. The first argument holds the
-// counts that were collected from all nodes, and the second is the time since their collection.
+// ingest node uses it if the node has not seen the break itself. counts was collected from all nodes,
+// elapsed ago. counts.Away is how long the break had lasted then, or 0 if no break was getting fillers.
 func FillersSince(counts media.Omitted, elapsed time.Duration) uint64 {
 	if counts.Away == 0 {
 		return counts.Fillers
@@ -140,7 +140,8 @@ func (s *Stream) FillersOnReconnect() uint64 {
 	if away := s.breaks.silence(now); !s.ended && away >= minBreakDuration && s.fillable() && s.hasFillerKeyframe() {
 		return total + uint64(away.Round(FillerDuration)/FillerDuration)
 	}
-	// Other nodes may have listed this many fillers by now.
+	// Otherwise count only the fillers that other nodes may have listed by now, with the same margin
+	// as in FillersSince.
 	return total + fillersListedAfter(s.breakDuration(now)+listingDelay/2)
 }
 
@@ -154,7 +155,7 @@ func (s *Stream) fillable() bool {
 	}
 	init := retained[len(retained)-1].Init
 	video, audio := init.Track(media.Video), init.Track(media.Audio)
-	if !init.CountsFillers {
+	if !init.CountsFillers { // the ingest node allows no fillers after this run
 		return false
 	}
 	if audio != nil && audio.Codec.Silence() == nil {
@@ -187,7 +188,8 @@ func (s *Stream) endBreak(inits ...*media.Init) {
 	}
 	now := time.Now()
 	breaks := s.breaksAt(now)
-	// After a break of listedTargets target durations or more, players have emptied their buffers.
+	// A classic playlist lasts listedTargets target durations. After a break of that length, players
+	// have emptied their buffers.
 	drained := len(s.groups) > 0 && !s.ended && s.breaks.silence(now) >= listedTargets*s.groups[len(s.groups)-1].Target
 	for _, init := range inits {
 		breaks.raiseFillerCount(init.Segment, init.Fillers)

@@ -124,6 +124,7 @@ func (w *Window) Merged() []MergedSegment {
 	var all []MergedSegment
 	for i, g := range slices.Backward(w.Groups) {
 		// Skip the groups that this rendition has not reached, and those that may still grow.
+		// w.finished means that a break has ended the last group; see Breaks.FinishLastGroup.
 		mayGrow := !w.Ended && !w.finished && (i == len(w.Groups)-1 || g.End() > w.Last().Number)
 		if g.First > w.Last().Number || mayGrow {
 			continue
@@ -149,10 +150,10 @@ func (w *Window) Classic() []MergedSegment {
 	for i, m := range slices.Backward(all) {
 		// The count of omitted discontinuities restarts if a new ingest node could not obtain it
 		// from the other nodes. The playlist then starts after that point.
-		recounted := i+1 < len(all) && all[i+1].Omitted < m.Omitted
+		countRestarts := i+1 < len(all) && all[i+1].Omitted < m.Omitted
 		// The playlist also starts after a group that has left the low-latency playlist, if the
 		// later groups already last for listedTargets target durations.
-		if recounted || m.End() <= w.First().Number && durationAfter >= listedTargets*m.Target {
+		if countRestarts || m.End() <= w.First().Number && durationAfter >= listedTargets*m.Target {
 			return all[i+1:]
 		}
 		durationAfter += m.Duration
@@ -225,6 +226,8 @@ func (s *Stream) addToGroup(segment *media.Segment) {
 // startGroup appends a new group that starts with segment.
 func (s *Stream) startGroup(segment *media.Segment) {
 	init := segment.Init
+	// Omitted.Segments counts the segments that have joined a group instead of starting one. Those have
+	// no sequence number of their own in classic playlists.
 	g := Group{
 		Sequence:   segment.Number - min(s.position.Omitted.Segments, segment.Number),
 		Epoch:      init.Epoch,
@@ -251,8 +254,8 @@ func (s *Stream) startGroup(segment *media.Segment) {
 // segment before g, and segment is the first one of g.
 func (s *Stream) continueLastGroup(g *Group, previous, segment *media.Segment) {
 	last := s.groups[len(s.groups)-1]
-	// Players stay several target durations behind, so one late keyframe must not raise the
-	// target for the rest of the broadcast.
+	// A raised target is inherited only while a group of several segments is in memory. Players stay
+	// several target durations behind, so one late keyframe must not raise it for the whole broadcast.
 	if slices.ContainsFunc(s.groups, func(g Group) bool { return g.Count > 1 }) {
 		g.Target = last.Target
 	}
@@ -277,8 +280,8 @@ func (s *Stream) adoptGroups(snap *Snapshot) {
 	s.groups = append(kept, snap.Groups...)
 }
 
-// retention returns the stream's effective limits. It lowers Window to the hub's current limit, and
-// raises Floor if a classic playlist with long groups needs more media.
+// retention returns how much media the stream keeps. It lowers Window, the duration to keep, to the
+// hub's current limit. It raises Floor, the minimum, if a classic playlist with long groups needs more.
 func (s *Stream) retention() Config {
 	cfg := s.cfg
 	if limit := s.root().windowLimit; limit != nil && limit.Load() > 0 {

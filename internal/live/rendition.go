@@ -11,7 +11,8 @@ import (
 // Media arrives in chunks of one video frame or a little audio. Chunks form parts of about 0.2 s,
 // and parts form segments of about 2 s. The part and the segment that are still growing are "open".
 // A segment is "retained" while it is in memory, and "listed" while it is in the playlist. A Window
-// is an immutable copy of that state for readers.
+// is an immutable copy of that state for readers. A chunk, part or segment is "independent" if playback
+// can start there, which for video takes a keyframe.
 
 // rendition assembles chunks into the parts and segments of one rendition. It is guarded by its
 // stream's lock.
@@ -102,8 +103,8 @@ func (r *rendition) addAudio(c *media.Chunk) {
 		r.endPart()
 	}
 	r.appendChunk(c)
-	// End the part now if another chunk of this length would not fit. Below 85% of the part target,
-	// wait, because the next chunk may be shorter.
+	// End the part now if another chunk of this length would not fit. Below 85% of the part target, the
+	// minimum that HLS sets for a part, wait, because the next chunk may be shorter.
 	if _, partLength := r.openPartSpan(); partLength >= r.partTarget*85/100 && partLength+c.Length() > r.partTarget {
 		r.endPart()
 	}
@@ -239,7 +240,8 @@ func (r *rendition) endSegment() *media.Segment {
 }
 
 // endAlignedSegment closes the segment that corresponds to the given segment of the main rendition.
-// If this rendition got no chunks for it, a gap is inserted, so that the numbers stay aligned.
+// If this rendition got no chunks for it, a gap (a segment without parts) is inserted, so that the
+// numbers stay aligned.
 func (r *rendition) endAlignedSegment(main *media.Segment) {
 	if r.hasOpenSegment() && r.segment.Number == main.Number {
 		r.endSegment()
@@ -248,7 +250,8 @@ func (r *rendition) endAlignedSegment(main *media.Segment) {
 	if len(r.retained) == 0 && r.window == nil {
 		return // the rendition has not started yet
 	}
-	// Audio and video segments rarely end at the same time, and dates within a run must be contiguous.
+	// Within a run, the gap starts where this rendition's last segment ended, which is rarely where
+	// main starts. Otherwise the playlist's dates would not be contiguous.
 	start := main.Start
 	if n := len(r.retained); n > 0 && !r.awaitingSegment {
 		start = r.retained[n-1].Start + r.retained[n-1].Duration
@@ -289,9 +292,9 @@ func (r *rendition) rate() Rate {
 	return Rate{Peak: max(r.peakBitRate, avg), Average: avg}
 }
 
-// floorBytesFactor limits Config.Floor: the floor applies only while the media takes at most
-// floorBytesFactor times Config.Bytes. By default, that is enough for 20 s at 20 Mbit/s. Without
-// this limit, an encoder whose timestamps barely advance would exhaust memory.
+// floorBytesFactor limits Config.Floor, the minimum duration to keep. That minimum applies only while
+// the media takes at most floorBytesFactor times Config.Bytes. By default, that is enough for 20 s at
+// 20 Mbit/s. Without this limit, an encoder whose timestamps barely advance would exhaust memory.
 const floorBytesFactor = 4
 
 // openSize returns the size of the open segment, including its open part.

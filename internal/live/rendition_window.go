@@ -11,7 +11,8 @@ import (
 // is "open" while it is still growing, "retained" while it is in memory, and "listed" while it is in
 // the playlist.
 
-// publish creates the next window and wakes the readers that wait for it.
+// publish creates the next window and wakes the readers that wait for it. dropped says that the rendition
+// is an alternate that is no longer offered to players.
 func (r *rendition) publish(version uint64, listedDuration time.Duration, ended, dropped bool, groups []Group) {
 	r.dirty = false
 	all := slices.Clip(r.retained)
@@ -49,15 +50,14 @@ func (r *rendition) publish(version uint64, listedDuration time.Duration, ended,
 // firstToList returns the index of the playlist's first segment in all, which must not be empty.
 // The playlist lasts at most listedDuration, but always has the last segment.
 func (r *rendition) firstToList(all []*media.Segment, listedDuration time.Duration) int {
-	// Segments must stay available after they leave the playlist (RFC 8216, section 6.2.2), so list
-	// only half of what is kept.
 	var total time.Duration
 	for _, s := range all {
 		total += s.Duration
 	}
-	// List at least six target durations (12 s), which delta updates need, unless the caller asks
-	// for less.
-	listedDuration = min(listedDuration, max(6*TargetDuration, total/2))
+	// Segments must stay available after they leave the playlist (RFC 8216, section 6.2.2), so list
+	// only half of what is kept. Delta updates need six target durations (12 s), so allow at least that.
+	const neededForDeltaUpdates = 6 * TargetDuration
+	listedDuration = min(listedDuration, max(neededForDeltaUpdates, total/2))
 	// Extend the list backwards while it fits. A segment that has left the playlist never returns.
 	first := len(all) - 1
 	for length := all[first].Duration; first > 0; first-- {

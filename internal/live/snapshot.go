@@ -180,14 +180,16 @@ func (s *Stream) hasReached(cursor *Cursor) bool {
 	return cursor.Epoch == s.epoch && cursor.Init == s.init.Index && cursor.Chunk <= s.nextChunkSeq
 }
 
-// isResumable reports whether the chunks that a reader has missed may still be sent as live media.
+// isResumable reports whether the chunks that a reader has missed may still be sent as live media. size
+// is their total in bytes.
 func (s *Stream) isResumable(missed []*media.Chunk, size int) bool {
 	if len(missed) == 0 {
 		return true
 	}
 	length := missed[len(missed)-1].Start() - missed[0].Start()
 	if s.init.Reason == media.ReasonFallback {
-		// A fallback checks a video only while it plays it, so older chunks may have been withdrawn.
+		// The chunks are from a fallback, a stored video that plays in place of an encoder. Whether that
+		// video may be shown is checked only while it plays, so older chunks may have been withdrawn.
 		age := length + time.Since(s.updatedAt)
 		return age <= maxResumeLag
 	}
@@ -225,12 +227,13 @@ func (s *Stream) seed(snap *Snapshot) error {
 		}
 		return nil
 	}
+	isNewerEpoch := epochOrder > 0
 	// A new epoch closes the open segment, unless the snapshot brings more parts of that segment.
-	if epochOrder > 0 && !snap.continues(s.main.segment) {
+	if isNewerEpoch && !snap.continues(s.main.segment) {
 		s.endSegment()
 	}
 	s.endBreak(snap.mainInits()...)
-	s.adoptSnapshot(snap, s.planMerge(snap, epochOrder > 0))
+	s.adoptSnapshot(snap, s.planMerge(snap, isNewerEpoch))
 	if len(snap.Unrecorded()) > 0 {
 		s.root().noteUnrecorded(time.Now().Add(-snap.UnrecordedAge))
 	}

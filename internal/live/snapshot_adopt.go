@@ -21,10 +21,10 @@ type mergePlan struct {
 	reusesNumbers bool
 }
 
-// planMerge computes the mergePlan for a snapshot. The boolean argument is true if the snapshot's
+// planMerge computes the mergePlan for a snapshot. isNewerEpoch is true if the snapshot's
 // epoch is higher than the stream's epoch.
 func (s *Stream) planMerge(snap *Snapshot, isNewerEpoch bool) mergePlan {
-	plan := mergePlan{listFrom: max(snap.Hold, s.main.listFrom)}
+	plan := mergePlan{listFrom: max(snap.Hold, s.main.listFrom)} // snap.Hold is the sending node's listFrom
 	lastListed, firstUnused := s.lastListedSegment()
 	// Numbers can conflict only if the epoch changes and this node has already used some.
 	if !isNewerEpoch || firstUnused == 0 {
@@ -48,17 +48,17 @@ func (s *Stream) planMerge(snap *Snapshot, isNewerEpoch bool) mergePlan {
 	if lastListed == nil {
 		return plan
 	}
-	// sequence is the discontinuity sequence number with which this node would list the new epoch.
-	sequence := snap.Position.DiscontinuitySequence
+	// Without a shift, this node would list the new epoch with this discontinuity sequence number.
+	discontinuitySeq := snap.Position.DiscontinuitySequence
 	if firstNew != nil && !plan.reusesNumbers {
-		sequence = firstNew.DiscontinuitySequence
+		discontinuitySeq = firstNew.DiscontinuitySequence
 	}
 	// The new epoch starts with a discontinuity, so its discontinuity sequence number must exceed
 	// that of the last listed segment.
 	hasNewInit := snap.Init != nil && snap.Init.Epoch.Compare(s.epoch) > 0
 	startsEpoch := hasNewInit || firstNew != nil || plan.reusesNumbers
-	if startsEpoch && sequence <= lastListed.DiscontinuitySequence {
-		plan.shift = lastListed.DiscontinuitySequence + 1 - sequence
+	if startsEpoch && discontinuitySeq <= lastListed.DiscontinuitySequence {
+		plan.shift = lastListed.DiscontinuitySequence + 1 - discontinuitySeq
 	}
 	return plan
 }
@@ -125,7 +125,7 @@ func (s *Stream) adoptSnapshot(snap *Snapshot, plan mergePlan) {
 func (s *Stream) mergedPosition(snap *Snapshot, plan mergePlan) media.Position {
 	position := snap.Position
 	position.DiscontinuitySequence += plan.shift
-	if snap.Ungrouped {
+	if snap.Ungrouped { // the sending node is too old to report these counts
 		position.Omitted = s.position.Omitted
 	}
 	// This node's playlists must stay consistent: fillers count towards their sequence numbers, and
@@ -144,7 +144,7 @@ func (r *rendition) adoptState(incoming *RenditionSnapshot, init *media.Init, pl
 		r.partTarget = incoming.PartTarget
 	}
 	r.init = nil
-	if incoming.Fed {
+	if incoming.Fed { // the current init includes this rendition
 		r.init = init
 	}
 	r.awaitingSegment = incoming.Fresh

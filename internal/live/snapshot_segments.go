@@ -37,24 +37,24 @@ func (r *rendition) mergeSegments(incoming []*media.Segment) []*media.Segment {
 	if len(local) == 0 {
 		return incoming
 	}
-	first, next := local[0].Number, local[len(local)-1].Number+1
+	localFirst, localEnd := local[0].Number, local[len(local)-1].Number+1 // localEnd is exclusive
 	// The snapshot has no segments, or ends with a gap before the local ones, so only those remain.
-	if len(incoming) == 0 || incoming[len(incoming)-1].Number+1 < first {
+	if len(incoming) == 0 || incoming[len(incoming)-1].Number+1 < localFirst {
 		local[len(local)-1] = completedCopy(local[len(local)-1])
 		return local
 	}
-	if incoming[0].Number > next {
+	if incoming[0].Number > localEnd {
 		return incoming // there is a gap, and a playlist must not skip numbers
 	}
 	merged := make([]*media.Segment, 0, len(incoming)+len(local))
 	// Keep the local segments that precede the snapshot's first one.
-	if incoming[0].Number > first {
-		merged = append(merged, local[:incoming[0].Number-first]...)
+	if incoming[0].Number > localFirst {
+		merged = append(merged, local[:incoming[0].Number-localFirst]...)
 		merged[len(merged)-1] = completedCopy(merged[len(merged)-1])
 	}
 	var lastShared *media.Segment // the last segment that is both local and in the snapshot
 	for _, incomingSegment := range incoming {
-		if incomingSegment.Number < first || incomingSegment.Number >= next {
+		if incomingSegment.Number < localFirst || incomingSegment.Number >= localEnd {
 			if lastShared != nil && isSameInit(incomingSegment.Init, lastShared.Init) {
 				// The sending node may number its discontinuities from a different base.
 				incomingSegment.DiscontinuitySequence = lastShared.DiscontinuitySequence
@@ -64,7 +64,7 @@ func (r *rendition) mergeSegments(incoming []*media.Segment) []*media.Segment {
 		}
 		// Both sides have this segment number. The discontinuity values that were listed here must
 		// stay.
-		localSegment := local[incomingSegment.Number-first]
+		localSegment := local[incomingSegment.Number-localFirst]
 		if localSegment.Init.Epoch == incomingSegment.Init.Epoch {
 			incomingSegment.Discontinuity = localSegment.Discontinuity
 			incomingSegment.DiscontinuitySequence = localSegment.DiscontinuitySequence
@@ -73,8 +73,8 @@ func (r *rendition) mergeSegments(incoming []*media.Segment) []*media.Segment {
 		merged = append(merged, mergeSharedSegment(localSegment, incomingSegment))
 	}
 	// Keep the local segments that follow the snapshot's last one.
-	if end := incoming[len(incoming)-1].Number + 1; end < next {
-		merged = append(merged, local[max(end, first)-first:]...)
+	if incomingEnd := incoming[len(incoming)-1].Number + 1; incomingEnd < localEnd {
+		merged = append(merged, local[max(incomingEnd, localFirst)-localFirst:]...)
 		merged[len(merged)-1] = completedCopy(merged[len(merged)-1])
 	}
 	return merged
@@ -120,11 +120,11 @@ func (r *rendition) dropConflicting(all []*media.Segment) []*media.Segment {
 // inconsistency means that two nodes listed different media under the earlier numbers.
 func consistentSuffix(all []*media.Segment) []*media.Segment {
 	for i := len(all) - 1; i > 0; i-- {
-		count := all[i-1].DiscontinuitySequence
+		expected := all[i-1].DiscontinuitySequence
 		if all[i].Discontinuity {
-			count++
+			expected++
 		}
-		if all[i].DiscontinuitySequence != count || all[i].Init.Epoch != all[i-1].Init.Epoch && !all[i].Discontinuity {
+		if all[i].DiscontinuitySequence != expected || all[i].Init.Epoch != all[i-1].Init.Epoch && !all[i].Discontinuity {
 			return all[i:]
 		}
 	}

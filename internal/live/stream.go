@@ -58,7 +58,7 @@ type Stream struct {
 	nextChunkSeq uint64 // the next chunk's number within the epoch
 	position     media.Position
 	ended        bool
-	runClosed    bool // the current run was interrupted or ended
+	runClosed    bool // the current run (the chunks since the last init) was interrupted or ended
 	videoDropped bool // the latest video chunk had no data
 	updatedAt    time.Time
 	version      uint64
@@ -165,6 +165,7 @@ func (s *Stream) Position() media.Position {
 	at.Segment = max(at.Segment, s.main.listFrom)
 	now := time.Now()
 	breaks := s.breaksAt(now)
+	// Include a break in progress: the filler segments that playlists list for it, and its length so far.
 	at.Omitted.Fillers, at.Omitted.Away = max(at.Omitted.Fillers, breaks.totalFillers()), s.breakDuration(now)
 	return at
 }
@@ -214,9 +215,9 @@ func (s *Stream) begin(init *media.Init) error {
 		s.epoch, s.nextChunkSeq = init.Epoch, 0
 	}
 	s.endSegment()
-	// If the init skips segment numbers, the segments in memory are dropped below, including the
-	// part that was open. Listing that part would wake blocked players only to send them to a URL
-	// that is about to fail.
+	// s.position.Segment is the next segment's number. Publish the part that was just closed, unless the
+	// init skips numbers. The segments in memory are then dropped below, so listing that part would wake
+	// blocked players only to send them to a URL that is about to fail.
 	if init.Segment <= s.position.Segment {
 		s.publish()
 	}
@@ -234,6 +235,7 @@ func (s *Stream) begin(init *media.Init) error {
 		s.position.Segment = init.Segment
 	}
 	// The first init fixes the part targets, because a playlist's part target must never change.
+	// PartTarget is the maximum duration of a part, and AudioPartTarget that of the audio-only rendition.
 	if s.position.PartTarget == 0 {
 		s.position.PartTarget, s.position.AudioPartTarget = init.PartTarget, init.AudioPartTarget
 	}
@@ -380,7 +382,8 @@ func (s *Stream) end() {
 	s.finishAlternates()
 }
 
-// closeRun ends the open part and segment of every rendition.
+// closeRun ends the open part and segment of every rendition, and publishes them. It does not set
+// runClosed.
 func (s *Stream) closeRun() {
 	s.endSegment()
 	s.publish()

@@ -27,8 +27,8 @@ type ViewerOptions struct {
 	MaxLag time.Duration
 	// MaxBytes bounds the queue. The default is 4 MiB.
 	MaxBytes int
-	// Backlog makes the viewer start at an earlier keyframe if the latest is younger than this, as
-	// far as the media is in memory.
+	// Backlog is how much past media the viewer wants at its start. If the latest keyframe is younger
+	// than this, it starts at an earlier one, as far as the media is in memory.
 	Backlog time.Duration
 }
 
@@ -85,9 +85,9 @@ func (s *Stream) Watch(o ViewerOptions) *Viewer {
 }
 
 // ResumeViewers starts the viewers that have received nothing of the current epoch, or nothing
-// since a gap, at the latest keyframe.
-// They miss that keyframe if it arrives through Seed or Fill. ResumeViewers returns false
-// if a viewer still waits because some of the media is not in memory.
+// since a gap, at the latest keyframe. That is needed after Seed or Fill, which add media to the stream
+// without passing it to viewers. ResumeViewers returns false if a viewer still waits because some of
+// the media is not in memory.
 func (s *Stream) ResumeViewers() bool {
 	s.mu.Lock()
 	defer s.mu.Unlock()
@@ -111,8 +111,8 @@ func (v *Viewer) follows(epoch media.Epoch) bool {
 	return v.epoch == epoch && v.synced
 }
 
-// startViewer queues the chunks from the latest keyframe on, unless the viewer has had that
-// keyframe. The caller must hold s.mu.
+// startViewer pushes the chunks from the latest keyframe on, except those that the viewer has already
+// had. The caller must hold s.mu.
 func (s *Stream) startViewer(v *Viewer) {
 	now := time.Now()
 	for _, c := range s.sinceKeyframe(v.opts.Rendition, v.opts.Backlog) {
