@@ -81,10 +81,10 @@ func (t Routes) proxyToHolder(run func(*api.Call) error) func(*api.Call) error {
 			return api.Errorf(http.StatusConflict, "Only a replay or a processed upload can be trimmed.")
 		}
 		session := c.Video.Recordings[0].Session
-		truncated := t.Replicas.Truncated(session)
+		truncated := t.Replicas.Truncated(session) // this node lacks some of the recording
 		_, err := t.Replicas.Open(session)
-		// Use another node if this one cannot open the recording, lacks some of it, or has a worse
-		// replica.
+		// Use another node if this one cannot open the recording or lacks some of it, or if only
+		// the other node's replica is complete (Better). Pass reports whether that node has replied.
 		preferHolder := true
 		if err == nil {
 			preferHolder = truncated || t.Replicas.Better(session)

@@ -128,37 +128,40 @@ func (c *openedCut) nearestTarget(offset time.Duration) (target recording.CutPoi
 	}), true
 }
 
-// moveTo returns the edit that moves the cut to another of its targets. Both replays keep their
-// audiences, because talks.CheckMove has to allow the move.
-func (c *openedCut) moveTo(target recording.CutPoint) *Recut {
-	// The replay in which the target lies loses media. It is split at the target, which gives three
-	// pieces in all. The pieces before the target form the earlier replay, and the others the later one.
-	from, at := later, target.Time
-	if target.Time < 0 {
-		from, at = earlier, target.Time+c.sources[earlier].Duration
+// moveTo returns the edit that moves the cut to another keyframe in c.targets. Both replays keep
+// their audiences, because talks.CheckMove refuses a move that would show media to more viewers.
+func (c *openedCut) moveTo(keyframe recording.CutPoint) *Recut {
+	// The replay in which the keyframe lies loses media. It is split there, which gives three pieces
+	// in all. The pieces before the keyframe form the earlier replay, and the others the later one.
+	losing, splitAt := later, keyframe.Time
+	if keyframe.Time < 0 {
+		losing, splitAt = earlier, keyframe.Time+c.sources[earlier].Duration
 	}
 	var pieces []Piece
 	for i, s := range c.sources {
-		if i == from {
+		if i == losing {
 			pieces = append(pieces,
-				Piece{Source: i, To: target.Number, End: at},
-				Piece{Source: i, From: target.Number, To: catalog.NoEndSegment, Start: at, End: s.Duration})
+				Piece{Source: i, To: keyframe.Number, End: splitAt},
+				Piece{Source: i, From: keyframe.Number, To: catalog.NoEndSegment, Start: splitAt, End: s.Duration})
 		} else {
 			pieces = append(pieces, Piece{Source: i, To: catalog.NoEndSegment, End: s.Duration})
 		}
 	}
-	var targets []Target
-	for i, own := range [][]Piece{pieces[:from+1], pieces[from+1:]} {
+	var newReplays []Target
+	earlierPieces, laterPieces := pieces[:losing+1], pieces[losing+1:]
+	for i, own := range [][]Piece{earlierPieces, laterPieces} {
 		part := &c.parts[i]
-		targets = append(targets, Target{
+		newReplays = append(newReplays, Target{
 			Pieces:     own,
 			Keeps:      i,
 			Talk:       part.Talk,
 			Unrecorded: part.Unrecorded,
 			Manual:     part.Manual,
-			Labels:     Labels{KeepAudience: true, Refused: true}, // no talk is chosen anew
+			// The replay keeps its talk, so Refused skips the check that rejects a newly chosen talk
+			// that must not be recorded (recutting.checkTargets).
+			Labels: Labels{KeepAudience: true, Refused: true},
 		})
 	}
-	move := &cutMove{Later: c.parts[later].Video, Version: c.version, From: from}
-	return &Recut{Stream: c.stream, Sources: c.sources, Targets: targets, move: move}
+	move := &cutMove{Later: c.parts[later].Video, Version: c.version, From: losing}
+	return &Recut{Stream: c.stream, Sources: c.sources, Targets: newReplays, move: move}
 }

@@ -113,6 +113,7 @@ func (t Routes) openCut(c *api.Call, open Opener) (*openedCut, error) {
 
 func (t Routes) getCut(c *api.Call, _, _ *api.None) (cutReply, error) {
 	// Read the state first, so that a finished move is reported with its result.
+	// The key of a move is the UUID of the replay that starts at the cut.
 	progress := t.Editor.Recuts.progress(func(_, key string) bool { return key == c.Video.UUID })
 	cut, err := t.openCut(c, t.Replicas.Open)
 	if err != nil {
@@ -165,7 +166,8 @@ func (t Routes) moveCut(c *api.Call, _ *api.None, body *cutChange) (cutReply, er
 	}
 	edit := cut.moveTo(target)
 	err = t.Editor.reader.Read(ctx, func(q state.Querier) error {
-		return talks.CheckMove(ctx, q, cut.parts[edit.move.From].Video, cut.parts[1-edit.move.From].Video)
+		losing, gaining := edit.move.From, 1-edit.move.From // indexes of the cut's two replays
+		return talks.CheckMove(ctx, q, cut.parts[losing].Video, cut.parts[gaining].Video)
 	})
 	if err != nil {
 		return cutReply{}, err

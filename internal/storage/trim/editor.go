@@ -76,6 +76,8 @@ func (e *Editor) Set(ctx context.Context, v *catalog.Video, rec *recording.Recor
 		Session: session, Section: storedSection{next.Section, current.Gaps, current.Origin}.encode(), Start: next.Start, End: next.End,
 		Duration: view.Summary().Duration, OldDescription: v.Description,
 	}
+	// The base description is the one that the owner last wrote, when the trim began at BaseStart.
+	// Shifting its chapters, and not the current ones, brings back those that an earlier trim removed.
 	cmd.BaseDescription, cmd.BaseStart = current.baseDescription(v, recordingLength)
 	cmd.NewDescription = shiftChapters(cmd.BaseDescription, cmd.BaseStart-next.Start, cmd.Duration, recordingLength)
 	endsEarlier := next.End > 0 && (current.End == 0 || next.End < current.End) // an End of 0 is untrimmed
@@ -94,8 +96,7 @@ func (e *Editor) Set(ctx context.Context, v *catalog.Video, rec *recording.Recor
 }
 
 // applyThumbnailChoice carries out Request.KeepThumbnail for a video that loses media, and returns
-// the value for setTrim.DropThumbnails. Package origin judges everything else that was derived from
-// that media.
+// the thumbnails to replace, as pairs of a video's ID and its thumbnail's version (Poster).
 func (e *Editor) applyThumbnailChoice(ctx context.Context, v *catalog.Video, keep *bool) ([][2]int64, error) {
 	switch {
 	case keep == nil && e.Thumbnails.IsUploaded(v):

@@ -43,6 +43,7 @@ func (s *Store) PrepareHashes(ctx context.Context, files Files, log *slog.Logger
 			return nil
 		case <-tick.Next():
 		}
+		// Scan only if the replicated state has changed, which raises its Raft index.
 		if index := s.reader.Index(); index != scannedIndex {
 			scannedIndex = index
 			if err := s.hashChanged(ctx, files, hashed); err != nil && ctx.Err() == nil {

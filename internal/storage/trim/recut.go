@@ -69,6 +69,7 @@ type Labels struct {
 	KeepAudience bool `json:"keepAudience,omitempty"`
 	Private      bool `json:"private,omitempty"`
 	// Refused reports that the talk was already not to be recorded, or in doubt, when it was chosen.
+	// Without it, the edit fails if the chosen talk has been marked Do not record.
 	Refused bool `json:"refused,omitempty"`
 }
 
@@ -85,8 +86,9 @@ func (t *Target) Period(sources []*Source) (start, end time.Time) {
 // the end of its last. A trim stays at its frame if that lies inside the piece.
 func (t *Target) keptTrim(sources []*Source) (start, end bool) {
 	first, last := t.Pieces[0], t.Pieces[len(t.Pieces)-1]
-	from, to := sources[first.Source].Trim.Section.From.Number, sources[last.Source].Trim.Section.To.Number
-	return first.From < from && from < first.To, last.From < to && to < last.To
+	trimStart := sources[first.Source].Trim.Section.From.Number
+	trimEnd := sources[last.Source].Trim.Section.To.Number
+	return first.From < trimStart && trimStart < first.To, last.From < trimEnd && trimEnd < last.To
 }
 
 // Untrims reports whether the target shows media that a trim hides.
@@ -109,10 +111,10 @@ func (t *Target) Untrims(sources []*Source) bool {
 func (t *Target) placement(sources []*Source) talks.Placement {
 	first, last := t.Pieces[0], t.Pieces[len(t.Pieces)-1]
 	start, end := t.Period(sources)
-	anchor := &sources[first.Source].Part
+	firstPart := &sources[first.Source].Part // the first source's own place on the timeline
 	p := talks.Placement{
-		Session:      anchor.Session,
-		Offset:       start.Sub(anchor.SessionStart),
+		Session:      firstPart.Session,
+		Offset:       start.Sub(firstPart.SessionStart),
 		Length:       end.Sub(start),
 		FirstSegment: first.From,
 		EndSegment:   last.To,
@@ -122,7 +124,7 @@ func (t *Target) placement(sources []*Source) talks.Placement {
 	}
 	// At a source's ends, a piece has no real segment numbers, so take those of the source's part.
 	if first.From == 0 {
-		p.FirstSegment = anchor.FirstSegment
+		p.FirstSegment = firstPart.FirstSegment
 	}
 	if last.To == catalog.NoEndSegment {
 		p.EndSegment = sources[last.Source].Part.EndSegment
@@ -259,7 +261,8 @@ func (e *Editor) checkReady(ctx context.Context, o order) error {
 	return err
 }
 
-// proposeRecut proposes a command. During an upgrade, a moved cut uses the older one instead.
+// proposeRecut proposes c. If some nodes are too old to apply it (state.ErrNotYet) and the edit only
+// moves a cut, it proposes older, which is the same edit in the form of an earlier release.
 func (e *Editor) proposeRecut(ctx context.Context, c recut, isMove bool, older moveCutV2) error {
 	_, err := state.TableProposer(e.proposer, e.reader, talks.PartsTable).Propose(ctx, c)
 	if isMove && errors.Is(err, state.ErrNotYet) {
@@ -269,8 +272,10 @@ func (e *Editor) proposeRecut(ctx context.Context, c recut, isMove bool, older m
 }
 
 // sourceVersion returns a digest of a recording's trim, captions and deleted languages. It covers no
-// times of changes, because a board's queued changes get other times when they are committed.
+// modification times, because changes that a node has queued offline get other times when they are
+// committed.
 func sourceVersion(ctx context.Context, q state.Querier, session string) (string, error) {
+	// Each row is a name and its content: "" for the trim, and the language for a caption.
 	query := `SELECT '', coalesce((SELECT section FROM trim WHERE session = ?1), '{}')
 		UNION ALL SELECT c.language, c.body FROM recording r CROSS JOIN caption c ON c.video_id = r.video_id WHERE r.session = ?1`
 	deleted, err := deletedLanguages(ctx, q, session)

@@ -67,11 +67,11 @@ func packCaptions(language string, cues []byte, isLive bool) ([]byte, error) {
 	return body, nil
 }
 
-// cuesOf returns the cues of a piece without a header, moved so that the piece begins at start.
-// After an unrecorded talk, it drops the first captionLag of live captions, which may be that
-// talk's words.
-func (c *copier) cuesOf(track []byte, p Piece, start time.Duration, followsUnrecorded bool) []byte {
-	from := p.Start
+// cuesOf returns the cues of a piece without a header, moved so that the piece begins at newStart
+// in the new recording. After an unrecorded talk, it drops the first captionLag of live captions,
+// which may be that talk's words.
+func (c *copier) cuesOf(track []byte, p Piece, newStart time.Duration, followsUnrecorded bool) []byte {
+	from := p.Start // where the kept cues begin, in the source
 	if followsUnrecorded && bytes.HasPrefix(track, []byte(captions.LiveHeader)) {
 		from = min(from+captionLag, p.End)
 	}
@@ -85,6 +85,9 @@ func (c *copier) cuesOf(track []byte, p Piece, start time.Duration, followsUnrec
 			track = captions.DropLiveAcross(track, p.End)
 		}
 	}
-	moved := captions.Remap(track, func(t time.Duration) time.Duration { return min(max(t, from), p.End) - p.Start + start })
+	moved := captions.Remap(track, func(t time.Duration) time.Duration {
+		withinPiece := min(max(t, from), p.End)
+		return withinPiece - p.Start + newStart
+	})
 	return bytes.TrimPrefix(moved, []byte("WEBVTT\n"))
 }

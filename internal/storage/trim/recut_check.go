@@ -41,7 +41,7 @@ func (q *Recuts) observe(context.Context) (results []health.Result, _ error) {
 		}
 	}
 	for _, o := range q.waiting {
-		if time.Since(q.movedAt) > stuckTimeout {
+		if time.Since(q.progressedAt) > stuckTimeout {
 			add(editStuck.Broken(o.Stream, ""))
 		} else {
 			add(health.Kept(o.Stream))

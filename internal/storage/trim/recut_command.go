@@ -76,7 +76,8 @@ func (c recut) Apply(tx *state.Tx) (any, error) {
 	if err := a.check(); err != nil {
 		return nil, err
 	}
-	return nil, a.replace(false)
+	const allPrivate = false
+	return nil, a.replace(allPrivate)
 }
 
 // Restrict implements effect.Restrictor, so it runs if Apply refuses a board's queued command. That
@@ -87,7 +88,8 @@ func (c recut) Restrict(tx *state.Tx) error {
 	if err != nil {
 		return err
 	}
-	return a.replace(true)
+	const allPrivate = true
+	return a.replace(allPrivate)
 }
 
 // Videos implements effect.Multiple.
@@ -101,7 +103,8 @@ func (c recut) Videos() (all []string) {
 	return all
 }
 
-// recutting is a recut with the state that it has found.
+// recutting is a recut that is being applied. Sources describes the sources as they were when the
+// edit was planned, and videos and viewers describe them as they are now, in the same order.
 type recutting struct {
 	recut
 	tx      *state.Tx
@@ -113,7 +116,7 @@ func (c recut) read(tx *state.Tx) (*recutting, error) {
 	if err := tx.RequireTable(talks.PartsTable); err != nil {
 		return nil, err
 	}
-	if len(c.Sources) == 0 {
+	if len(c.Sources) == 0 { // Editor.checkReady sends an empty command, and expects this error
 		return nil, errCutChanged
 	}
 	videos, viewers := make([]*catalog.Video, len(c.Sources)), make([]catalog.Viewers, len(c.Sources))
@@ -134,7 +137,8 @@ func (c recut) read(tx *state.Tx) (*recutting, error) {
 	return &recutting{recut: c, tx: tx, videos: videos, viewers: viewers}, nil
 }
 
-// isDone reports whether the command was applied before. A board queues it if the reply is lost.
+// isDone reports whether the command was applied before. A board queues it again if the reply is
+// lost. The sign is that the first new recording is already listed as the successor of an old one.
 func (a *recutting) isDone() (bool, error) {
 	i := slices.IndexFunc(a.Targets, func(t recutTarget) bool { return t.Media != nil })
 	if i < 0 {
@@ -186,13 +190,14 @@ func (a *recutting) checkTargets(ctx context.Context) error {
 	if catalog.IgnoreNotFound(err) != nil {
 		return err
 	}
-	refused, err := talks.Refused(ctx, a.tx, stream)
+	notToRecord, err := talks.Refused(ctx, a.tx, stream)
 	if err != nil {
 		return err
 	}
 	for _, t := range a.Targets {
-		isRefusedSince := t.Placement.Manual && !t.Refused && slices.Contains(refused, t.Placement.Talk)
-		if isRefusedSince || a.undoesPublishing(&t) {
+		// Manual means that a person chose the talk, and Refused that it was marked already then.
+		isNewlyMarked := t.Placement.Manual && !t.Refused && slices.Contains(notToRecord, t.Placement.Talk)
+		if isNewlyMarked || a.undoesPublishing(&t) {
 			return errCutChanged
 		}
 	}
@@ -206,6 +211,7 @@ func (a *recutting) undoesPublishing(t *recutTarget) bool {
 	if kept == nil || !kept.Privacy.MorePublicThan(a.Sources[t.Keeps].Privacy) {
 		return false
 	}
-	widens := slices.ContainsFunc(t.From, func(i int) bool { return a.viewers[t.Keeps].Exceeds(a.viewers[i]) })
-	return t.Private || widens && !t.KeepAudience
+	// A video becomes private if it admits viewers whom one of its sources excludes.
+	admitsMore := slices.ContainsFunc(t.From, func(i int) bool { return a.viewers[t.Keeps].Exceeds(a.viewers[i]) })
+	return t.Private || admitsMore && !t.KeepAudience
 }

@@ -24,7 +24,7 @@ const (
 	// maxRest at a time. It therefore takes a quarter of any disk and CPU, however slow they are.
 	restFactor = 3
 	maxRest    = 2 * time.Second
-	minWork    = 20 * time.Millisecond
+	minWork    = 20 * time.Millisecond // between two rests
 
 	// After a restart, an edit waits up to resumeTimeout for the disk and the other nodes.
 	resumeTimeout, resumeInterval = 2 * time.Minute, 2 * time.Second
@@ -39,7 +39,8 @@ func (s *Splitter) runOrder(ctx context.Context, o order) {
 	if err != nil {
 		s.Log.Warn("failed to edit replays", "stream", o.Stream, "error", err)
 	}
-	// An edit may withdraw media, so it counts as done only once a restore would not undo that.
+	// An edit may make media private. Wait until that is on disk, where the restore of an older backup
+	// will find it, before the edit counts as done.
 	if s.Restrictions != nil {
 		s.Restrictions.SyncDisk(ctx)
 	}
@@ -257,7 +258,8 @@ func (c *copier) step(ctx context.Context, bytes int64) error {
 		}
 		c.restedAt = time.Now()
 	}
-	return c.checkSpace(ctx, 0)
+	const furtherBytes = 0 // check only that the space for streams is still free
+	return c.checkSpace(ctx, furtherBytes)
 }
 
 // describe returns the state of a target's video once it uses the recording in dir.
@@ -295,7 +297,7 @@ func (c *copier) describe(ctx context.Context, t *Target, dir, session string) (
 
 // pieceStarts returns the times at which a target's pieces start in its new recording.
 func (c *copier) pieceStarts(t *Target, rec *recording.Recording) ([]time.Duration, error) {
-	stretches, err := rec.Stretches()
+	stretches, err := rec.Stretches() // the recording's runs of segments, with their playback times
 	if err != nil {
 		return nil, err
 	}
@@ -313,6 +315,7 @@ func (c *copier) pieceStarts(t *Target, rec *recording.Recording) ([]time.Durati
 }
 
 // carryTrim returns the trim of a target's new recording, with the description's chapters at their frames.
+// starts has the time at which each piece starts in that recording.
 func (c *copier) carryTrim(t *Target, rec *recording.Recording, starts []time.Duration) (trim setTrim, err error) {
 	var section recording.Section
 	keepsStart, keepsEnd := t.keptTrim(c.sources)
@@ -332,9 +335,11 @@ func (c *copier) carryTrim(t *Target, rec *recording.Recording, starts []time.Du
 
 	// The description comes from the kept video, or else from the first source. Its chapters count
 	// from that source's trim, so shift them to count from the new one.
-	own := max(slices.IndexFunc(t.Pieces, func(p Piece) bool { return p.Source == t.Keeps }), 0)
+	keptPiece := slices.IndexFunc(t.Pieces, func(p Piece) bool { return p.Source == t.Keeps })
+	own := max(keptPiece, 0) // the piece whose source has the description
 	source := c.sources[t.Pieces[own].Source]
-	shift := source.Trim.Start - t.Pieces[own].Start + starts[own] - trim.Start
+	oldTrimStart := source.Trim.Start - t.Pieces[own].Start + starts[own] // as a time in the new recording
+	shift := oldTrimStart - trim.Start
 	trim.OldDescription = source.Video.Description
 	trim.NewDescription = shiftChapters(trim.OldDescription, shift, trim.Duration, source.Duration)
 	if t.Description != nil {

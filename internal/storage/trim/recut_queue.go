@@ -43,22 +43,22 @@ type Recuts struct {
 	wake   chan struct{}
 	saveMu sync.Mutex // held while the file is written
 
-	mu      sync.Mutex
-	waiting []order   // the first one runs
-	worked  int64     // bytes that the first has written and verified
-	movedAt time.Time // when the queue last made progress
-	failed  []failedRecut
+	mu           sync.Mutex
+	waiting      []order   // the first one runs
+	worked       int64     // bytes that the first has written and verified
+	progressedAt time.Time // when the queue last made progress
+	failed       []failedRecut
 }
 
 type failedRecut struct {
-	stream, key string
+	stream, key string // key is the later replay's UUID for a moved cut, and otherwise the stream's
 	err         error
 	at          time.Time
 }
 
 // OpenRecuts loads the edits that are waiting in the file at path.
 func OpenRecuts(path string, log *slog.Logger) *Recuts {
-	q := &Recuts{path: path, wake: make(chan struct{}, 1), movedAt: time.Now()}
+	q := &Recuts{path: path, wake: make(chan struct{}, 1), progressedAt: time.Now()}
 	if err := q.load(); err != nil {
 		log.Warn("failed to resume edits of replays", "error", err)
 	}
@@ -112,7 +112,8 @@ func (q *Recuts) save() error {
 // different cuts can wait together.
 func (q *Recuts) add(o order) error {
 	isInTheWay := func(other order) bool {
-		return other.key() == o.key() || other.Stream == o.Stream && (o.Move == nil || other.Move == nil)
+		bothMoveCuts := o.Move != nil && other.Move != nil
+		return other.key() == o.key() || other.Stream == o.Stream && !bothMoveCuts
 	}
 	q.mu.Lock()
 	if len(q.waiting) >= maxWaitingRecuts || slices.ContainsFunc(q.waiting, isInTheWay) {
@@ -120,13 +121,13 @@ func (q *Recuts) add(o order) error {
 		return ErrBusy
 	}
 	if len(q.waiting) == 0 {
-		q.movedAt = time.Now()
+		q.progressedAt = time.Now()
 	}
 	q.waiting = append(q.waiting, o)
 	q.failed = slices.DeleteFunc(q.failed, func(f failedRecut) bool { return f.stream == o.Stream })
 	q.mu.Unlock()
-	// Without the file, a power cut only makes the edit change nothing. That is no reason to refuse it,
-	// because it may be what makes a part private.
+	// Run the edit even if it cannot be saved, because it may be what makes a part private. The only
+	// risk is that it is forgotten after a power cut, which leaves the replays as they were.
 	_ = q.save()
 	retry.Wake(q.wake)
 	return nil
@@ -145,12 +146,12 @@ func (q *Recuts) next() (order, bool) {
 func (q *Recuts) advance(bytes int64) {
 	q.mu.Lock()
 	defer q.mu.Unlock()
-	q.worked, q.movedAt = q.worked+bytes, time.Now()
+	q.worked, q.progressedAt = q.worked+bytes, time.Now()
 }
 
 func (q *Recuts) finish(o order, failure error) error {
 	q.mu.Lock()
-	q.waiting, q.worked, q.movedAt = q.waiting[1:], 0, time.Now()
+	q.waiting, q.worked, q.progressedAt = q.waiting[1:], 0, time.Now()
 	if failure != nil {
 		q.failed = append(q.failed, failedRecut{stream: o.Stream, key: o.key(), err: failure, at: time.Now()})
 		q.failed = q.failed[max(len(q.failed)-maxFailedRecuts, 0):]

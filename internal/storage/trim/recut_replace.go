@@ -15,6 +15,7 @@ import (
 
 // replace carries the edit out. New videos come first, because they copy the sources' rows.
 func (a *recutting) replace(allPrivate bool) error {
+	// The first pass handles the targets that get a new video, and the second those that keep one.
 	for _, keeps := range []bool{false, true} {
 		for i := range a.Targets {
 			t := &a.Targets[i]
@@ -88,7 +89,7 @@ func (a *recutting) applyTarget(t *recutTarget, private bool) error {
 		return err
 	}
 	// Nodes may still have the end of the broadcast in memory, including media that is now private.
-	// An access of -1 stops them from serving it; see setTrim.Apply.
+	// They serve it only while broadcast_end.access equals the video's access version, which is never -1.
 	_, err = a.tx.Exec(`UPDATE broadcast_end SET access = -1 WHERE video_id = (SELECT video_id FROM session WHERE uuid = ?)`,
 		t.Placement.Session)
 	return err
@@ -125,10 +126,10 @@ func (a *recutting) startOf(t *recutTarget) (*int64, error) {
 		`SELECT (SELECT start_at + ? FROM session WHERE uuid = ?)`, t.Placement.Offset.Milliseconds(), t.Placement.Session)
 }
 
-// applyMedia gives a target its video and its recording, and returns the recording's session. first is
-// the index of its first source.
+// applyMedia gives a target its video and its recording, and returns the recording's session, which is
+// its ID. first is the index of the first of its sources that still exists.
 func (a *recutting) applyMedia(t *recutTarget, first int) (string, error) {
-	if t.Media == nil {
+	if t.Media == nil { // nothing was copied, so the target keeps its source's recording
 		return a.Sources[first].Session, nil
 	}
 	media := *t.Media
@@ -165,8 +166,8 @@ func (a *recutting) applyMedia(t *recutTarget, first int) (string, error) {
 	return media.Trim.Session, media.applyCaptionsAndTrim(a.tx)
 }
 
-// repeatLanguageDeletions deletes from a copy the languages that its source has lost since an offline
-// board made it.
+// repeatLanguageDeletions marks as deleted in the new recording, successor, the languages that were
+// deleted from its source after the copy was made. That happens if an offline node made the copy.
 func (a *recutting) repeatLanguageDeletions(source recutSource, successor string) error {
 	codes, err := deletedLanguages(context.Background(), a.tx, source.Session)
 	if err != nil {
@@ -194,7 +195,8 @@ func (a *recutting) join(t *recutTarget) error {
 		if err := comments.MoveTx(a.tx, from.UUID, into.UUID); err != nil {
 			return err
 		}
-		// A short link that works at any privacy could open a video that its holders were not given.
+		// Move the short links. One that works at any privacy keeps that right only if both videos have
+		// the same privacy. Otherwise it could open a video that its holders were not given.
 		err = a.execIfTable("short_link", `UPDATE short_link SET video_id = ?, any_privacy = any_privacy AND ? WHERE video_id = ?`,
 			into.ID, from.Privacy == into.Privacy, from.ID)
 		if err != nil {
@@ -203,9 +205,10 @@ func (a *recutting) join(t *recutTarget) error {
 		// Move the entries of playlists that lack the target. Their start and stop times no longer
 		// apply. A playlist reveals its videos' links, so an unlisted target takes only the entries
 		// of an unlisted video.
+		mayBeListed := into.Privacy != catalog.Unlisted || from.Privacy == catalog.Unlisted
 		err = a.execIfTable("playlist_video", `UPDATE playlist_video SET video = ?1, start = NULL, stop = NULL
 			WHERE video = ?2 AND playlist NOT IN (SELECT playlist FROM playlist_video WHERE video = ?1) AND ?3`,
-			into.ID, from.ID, into.Privacy != catalog.Unlisted || from.Privacy == catalog.Unlisted)
+			into.ID, from.ID, mayBeListed)
 		if err != nil {
 			return err
 		}

@@ -39,7 +39,8 @@ type Source struct {
 	stretches []recording.Stretch
 }
 
-// Span is a range of a Source without a gap. It consists of one or more of the recording's stretches.
+// Span is a range of a Source without a gap. It consists of one or more of the recording's stretches,
+// which are its runs of segments. Start and End are times of day, and an offset is a playback time.
 type Span struct {
 	Start, End time.Time
 	Offset     time.Duration // of Start, in the untrimmed recording
@@ -100,26 +101,27 @@ func (e *Editor) OpenSource(ctx context.Context, part talks.Part, open Opener) (
 // the gaps between stretches, so those are added back here. The dates in a recording give only the
 // lengths of its gaps, because the node's clock may have been corrected since.
 func spansOf(part *talks.Part, stretches []recording.Stretch) (all []Span) {
-	at := func(d time.Duration) time.Time {
+	timeOfDay := func(d time.Duration) time.Time {
 		return part.Start.Add(min(d, part.End.Sub(part.Start))).Truncate(time.Millisecond)
 	}
 	// The gaps together cannot exceed the time in the part that has no media.
-	room := max(part.End.Sub(part.Start)-stretches[len(stretches)-1].End, 0)
+	maxGaps := max(part.End.Sub(part.Start)-stretches[len(stretches)-1].End, 0)
 	var gaps time.Duration // that the playback times leave out, so far
 	for i, s := range stretches {
 		if i == 0 {
-			all = append(all, Span{Start: part.Start, End: at(s.End), segment: s.First.Number})
+			all = append(all, Span{Start: part.Start, End: timeOfDay(s.End), segment: s.First.Number})
 			continue
 		}
 		previous := &stretches[i-1]
-		gap := min(gapBefore(part, previous, &s, gaps), room-gaps)
+		gap := min(gapBefore(part, previous, &s, gaps), maxGaps-gaps)
 		if gap >= MinGap {
 			gaps += gap
 		}
+		// A new span starts after a gap that playback leaves out, or one that the playback times contain.
 		if gap >= MinGap || s.Begin-previous.End >= MinGap {
-			all = append(all, Span{Start: at(s.Begin + gaps), Offset: s.Begin, segment: s.First.Number})
+			all = append(all, Span{Start: timeOfDay(s.Begin + gaps), Offset: s.Begin, segment: s.First.Number})
 		}
-		all[len(all)-1].End = at(s.End + gaps)
+		all[len(all)-1].End = timeOfDay(s.End + gaps)
 	}
 	return all
 }
@@ -128,13 +130,15 @@ func spansOf(part *talks.Part, stretches []recording.Stretch) (all []Span) {
 // is the sum of the gaps before those.
 func gapBefore(part *talks.Part, previous, s *recording.Stretch, earlierGaps time.Duration) time.Duration {
 	if !part.Edited {
-		return s.Date.Sub(previous.Date) - (s.Begin - previous.Begin)
+		byClock, inPlayback := s.Date.Sub(previous.Date), s.Begin-previous.Begin
+		return byClock - inPlayback
 	}
 	// An edited part stores its gaps, because its media may come from several recordings.
 	i := slices.IndexFunc(part.Resumes, func(r talks.Resumption) bool { return r.Segment == s.First.Number })
 	if i < 0 {
 		return 0
 	}
+	// At counts from the part's start and includes all gaps, while s.Begin includes none of them.
 	return part.Resumes[i].At - s.Begin - earlierGaps
 }
 
@@ -208,6 +212,7 @@ func (s *Source) Keyframes() ([]recording.CutPoint, error) {
 	if err != nil {
 		return nil, fmt.Errorf("read cut points: %w", err)
 	}
+	// Segment numbers normally rise, but the numbering can start over inside a recording.
 	// Going backward, rule out the points that a lower number follows. Going forward, rule out
 	// those that a higher number precedes.
 	lowest := catalog.NoEndSegment

@@ -16,8 +16,8 @@ import (
 // chooses the format with the most media from the stream's source. Media from the fallback, the
 // video that plays while the source is disconnected, only breaks ties.
 //
-// The last argument is true if some runs do not record whether they came from the source or the
-// fallback. In that case chooseFormat picks the first format that may have come from the source,
+// hasUnmarkedRuns is true if some runs of segments do not record whether they came from the source or
+// the fallback. In that case chooseFormat picks the first format that may have come from the source,
 // because a broadcast never starts with the fallback.
 func chooseFormat(
 	rec *recording.Recording,
@@ -25,7 +25,7 @@ func chooseFormat(
 	section recording.Section,
 	hasUnmarkedRuns bool,
 ) (kept recording.Format, keptSummary recording.Summary, err error) {
-	var maxDuration time.Duration
+	var maxSourceDuration time.Duration
 	for _, section.Format = range formats {
 		view, err := rec.Section(section)
 		if err != nil {
@@ -33,9 +33,9 @@ func chooseFormat(
 		}
 		sourceDuration := view.SourceDuration(recording.Format{}) // excluding no format
 		total := view.Summary()
-		winsTie := sourceDuration == maxDuration && total.Duration > keptSummary.Duration
-		if sourceDuration > maxDuration || winsTie {
-			kept, keptSummary, maxDuration = section.Format, total, sourceDuration
+		winsTie := sourceDuration == maxSourceDuration && total.Duration > keptSummary.Duration
+		if sourceDuration > maxSourceDuration || winsTie {
+			kept, keptSummary, maxSourceDuration = section.Format, total, sourceDuration
 			if hasUnmarkedRuns && sourceDuration > 0 {
 				break
 			}
@@ -44,14 +44,14 @@ func chooseFormat(
 	return kept, keptSummary, nil
 }
 
-// splitSource is the untrimmed video that is to be split. After an earlier split, it is already
-// limited to a pair of codecs.
+// splitSource is the untrimmed video that is to be split; it is unrelated to the stream's source.
+// After an earlier split, it is already limited to one format.
 type splitSource struct {
 	rec    *recording.Recording // the whole recording
 	trim   Trim
 	points []recording.CutPoint
 	length time.Duration
-	// description is the video's base description, whose chapters are relative to descriptionStart.
+	// description is the text as the owner last wrote it. Its chapters count from descriptionStart.
 	description      string
 	descriptionStart time.Duration
 }
@@ -77,6 +77,8 @@ func (s *splitSource) timelineOf(format recording.Format) (tl timeline, err erro
 	if tl.points, tl.length, err = tl.view.CutPoints(); err != nil {
 		return tl, fmt.Errorf("read cut points: %w", err)
 	}
+	// A gap is a period that this timeline leaves out because it has another format. newGaps has only
+	// those of this split, and converts the chapters' times from the splitSource to this timeline.
 	newGaps := findGaps(s.points, tl.points, s.length, tl.length)
 	tl.descriptionStart = newGaps.ToReplayTime(s.descriptionStart)
 	convert := func(t time.Duration) time.Duration {
@@ -84,21 +86,23 @@ func (s *splitSource) timelineOf(format recording.Format) (tl timeline, err erro
 	}
 	tl.description = remapChapters(s.description, convert, s.length)
 
-	// A gap is a period that this timeline leaves out because it has another format. Captions keep
-	// the times of the whole broadcast, so the stored gaps must include those of earlier splits.
-	// Convert the source's points back to broadcast times before comparing them.
-	broadcast := slices.Clone(s.points)
-	for i := range broadcast {
-		broadcast[i].Time = s.trim.Gaps.ToRecordingTime(broadcast[i].Time)
+	// Captions keep the times of the whole recording, so the stored gaps must also include those of
+	// earlier splits. Convert s.points back to those times before comparing them.
+	wholePoints := slices.Clone(s.points)
+	for i := range wholePoints {
+		wholePoints[i].Time = s.trim.Gaps.ToRecordingTime(wholePoints[i].Time)
 	}
-	tl.gaps = findGaps(broadcast, tl.points, s.trim.Gaps.ToRecordingTime(s.length), tl.length)
+	tl.gaps = findGaps(wholePoints, tl.points, s.trim.Gaps.ToRecordingTime(s.length), tl.length)
 	return tl, nil
 }
 
 // trimmed returns the command that applies the source's trim to a timeline. It lacks the session
-// and the old description, and its duration is 0 if the trim leaves nothing.
+// and the old description, and its duration is 0 if the trim leaves nothing. origin is the session of
+// the replay from which the video was split off, or "".
 func (s *splitSource) trimmed(tl timeline, origin string) (setTrim, error) {
 	section := recording.Section{From: s.trim.Section.From, To: s.trim.Section.To, Format: tl.format}
+	// The duration also leaves out the segments from Limit on, which belong to a talk that must not be
+	// recorded. That limit is not stored with the section.
 	limited := section
 	limited.Limited, limited.Limit = s.trim.Section.Limited, s.trim.Section.Limit
 	view, err := s.rec.Section(limited)
@@ -169,7 +173,8 @@ func planSplit(v *catalog.Video, rec *recording.Recording, current Trim) (cmd sp
 	}
 	cmd.Trim.Session, cmd.Trim.OldDescription = v.Recordings[0].Session, v.Description
 	cmd.Modified, cmd.Kept = current.Section.Modified, tracksOf(keptSummary)
-	// The new parts are private if they could reveal a hidden talk, or may consist of fallback media.
+	// The new parts are private if they could reveal an unrecorded talk (Limited), or may consist of
+	// fallback media.
 	cmd.Private = current.Section.Limited || hasUnmarkedRuns
 	for _, format := range formats {
 		// Each other format becomes a part if it has media from the source that the kept format

@@ -85,7 +85,7 @@ func (s *Splitter) Run(ctx context.Context) error {
 		select {
 		case <-ctx.Done():
 			return nil
-		case session := <-s.lookups:
+		case session := <-s.lookups: // the Store was just asked for this recording's trim
 			s.check(ctx, session)
 			continue
 		case <-s.Recuts.wake:
@@ -241,6 +241,7 @@ func (s *Splitter) split(ctx context.Context, session string, current Trim) erro
 	if err != nil {
 		return err
 	}
+	// EndSegment is the first segment that does not belong to this replay.
 	if status.EndSegment != catalog.NoEndSegment && !replica.EndsBefore(rec, status.EndSegment) {
 		return fmt.Errorf("%w: it still has media of the next session", replica.ErrIncomplete)
 	}
