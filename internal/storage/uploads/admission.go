@@ -25,16 +25,16 @@ func (u *Uploads) admit(f *file) error {
 		return ErrNoDisk
 	}
 	free, hasSpace := u.Store.Free()
-	evicted, err := u.admitLocked(f, free, hasSpace)
+	evicted, err := u.registerIfAllowed(f, free, hasSpace)
 	for _, evictedFile := range evicted {
 		evictedFile.remove()
 	}
 	return err
 }
 
-// admitLocked does the part of admit that needs u.mu, which it locks itself. It returns the files
-// to delete.
-func (u *Uploads) admitLocked(f *file, free int64, hasSpace bool) (evicted []*file, err error) {
+// registerIfAllowed does the part of admit that needs u.mu, which it locks itself. free and hasSpace are
+// the results of Store.Free. It returns the files to delete.
+func (u *Uploads) registerIfAllowed(f *file, free int64, hasSpace bool) (evicted []*file, err error) {
 	u.mu.Lock()
 	defer u.mu.Unlock()
 	incompleteCount, userFiles := 0, 0

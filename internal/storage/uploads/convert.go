@@ -94,6 +94,7 @@ func (u *Uploads) convert(ctx context.Context, f *file, meta *Metadata) (summary
 			return summary, err
 		}
 		// If the hidden packets rule out copying a stream, the file may belong in another lane.
+		// ffmpegArgs takes their count into account, so it then returns other arguments.
 		if newArgs, _, _ := f.probed.ffmpegArgs(format); !slices.Equal(newArgs, args) {
 			return summary, u.requeue(f)
 		}
@@ -119,7 +120,7 @@ func (u *Uploads) transcodeOrGiveUp(ctx context.Context, f *file, err error, cop
 	case errors.Is(err, errRemoved) || errors.Is(err, ErrNoSpace) || errors.Is(err, catalog.ErrQuota) || errors.As(err, &fileErr):
 		return err
 	case errors.As(err, &uneven):
-		// Give up if full transcoding with padding has already been tried.
+		// Give up if the attempt has already transcoded everything and repeated the last frame.
 		if !copiedAnyStream && f.probed.padUntil > 0 {
 			return errors.Join(errUneven, err)
 		}
@@ -189,7 +190,7 @@ type limitedOutput struct {
 	u               *Uploads
 	ctx             context.Context
 	meta            *Metadata
-	size, nextCheck int64
+	size, nextCheck int64 // bytes read so far, and the size at which the limits are checked again
 }
 
 func (o *limitedOutput) Read(p []byte) (int, error) {

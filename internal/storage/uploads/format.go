@@ -55,14 +55,17 @@ func detectFormat(head []byte) string {
 // 2.4.3.2).
 func isTS(b []byte) bool {
 	const packet, sync = 188, 0x47
+	hasOnePacket := len(b) <= packet
+	hasSecondSync := len(b) > packet && b[packet] == sync
 	// The second packet starts 4 bytes later if each packet is preceded by a timestamp.
-	return b[0] == sync && (len(b) <= packet || b[packet] == sync || len(b) > packet+4 && b[packet+4] == sync)
+	hasSecondSyncAfterTimestamp := len(b) > packet+4 && b[packet+4] == sync
+	return b[0] == sync && (hasOnePacket || hasSecondSync || hasSecondSyncAfterTimestamp)
 }
 
 // detectFileFormat is like detectFormat for a file. It returns ErrFormat if the format is
 // unsupported.
 func detectFileFormat(f *os.File) (string, error) {
-	head, offset, err := readHead(f)
+	head, id3Size, err := readHead(f) // head follows any ID3 tags
 	if err != nil {
 		return "", err
 	}
@@ -70,7 +73,7 @@ func detectFileFormat(f *os.File) (string, error) {
 	switch {
 	case format != "":
 		return format, nil
-	case offset > 0:
+	case id3Size > 0:
 		// An ID3 tag was found, but the audio follows junk or has not arrived yet.
 		return "mp3", nil
 	}

@@ -54,13 +54,14 @@ func readID3(r io.ReaderAt) map[string]string {
 }
 
 // id3FrameSize decodes the size field of a frame. It is a plain integer in version 3, and a synchsafe one
-// in version 4. ok is false if it is not, because some programs write plain sizes in version 4 too.
+// in version 4. ok is false if a version 4 size is not synchsafe, as some programs write it.
 func id3FrameSize(field []byte, version byte) (size int64, ok bool) {
 	plain := binary.BigEndian.Uint32(field)
 	if version != 4 {
 		return int64(plain), true
 	}
-	return synchsafe(field), plain&0x80808080 == 0
+	const highBits = 0x80808080 // which are 0 in each byte of a synchsafe integer
+	return synchsafe(field), plain&highBits == 0
 }
 
 // id3FrameText decodes the body of a text frame, whose first byte names the encoding.

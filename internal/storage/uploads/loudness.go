@@ -87,7 +87,8 @@ func parseLoudness(r io.Reader) (measurement, error) {
 		case err != nil: // not a number
 		case math.IsNaN(value) || math.IsInf(value, 0): // ignored too
 		case key == "lavfi.r128.I":
-			m.loudness = min(value, -gateLoudness) // the integrated loudness so far, capped at +70 LUFS
+			const maxLoudness = 70               // LUFS
+			m.loudness = min(value, maxLoudness) // the integrated loudness so far
 		case strings.HasPrefix(key, "lavfi.r128.sample_peaks_ch"):
 			peak = max(peak, value)
 		}
@@ -124,8 +125,10 @@ func (m measurement) silence() (s tracks.Silence) {
 		if !isAudible(m.momentary[i]) {
 			continue
 		}
-		// The pause starts with the first block of the first silent window, which is previous+1.
-		start := time.Duration(max(previous+2-windowBlocks, 0)) * blockDuration
+		// The pause starts with the first block of the first silent window.
+		firstSilentWindow := previous + 1
+		firstSilentBlock := max(firstSilentWindow-(windowBlocks-1), 0)
+		start := time.Duration(firstSilentBlock) * blockDuration
 		stop := time.Duration(i) * blockDuration
 		if stop-start >= minPause {
 			s.Pauses = append(s.Pauses, tracks.Pause{Start: start + pauseMargin, Stop: stop - pauseMargin})

@@ -25,9 +25,8 @@ const (
 	maxLength = 24 * time.Hour
 	// maxPixels is the maximum frame size, 8K. A decoder keeps about a dozen frames in memory.
 	maxPixels = 8192 * 4352
-	// Video is copied without transcoding only if its shorter side is at most copyHeight and its
-	// longer side at most copyWidth.
-	copyHeight, copyWidth = 2160, 4096
+	// Video is copied without transcoding only up to this size, in pixels.
+	maxCopiedShortSide, maxCopiedLongSide = 2160, 4096
 )
 
 // ffmpegInstalled reports whether ffmpeg and ffprobe are available.
@@ -202,7 +201,7 @@ func (s *probedStream) canCopyVideo() bool {
 		slices.Contains([]string{"yuv420p", "yuvj420p"}, s.PixelFormat)
 	isProgressive := slices.Contains([]string{"", "unknown", "progressive"}, s.FieldOrder)
 	hasSquarePixels := slices.Contains([]string{"", "0:1", "1:1"}, s.Aspect)
-	fits := min(s.Width, s.Height) <= copyHeight && max(s.Width, s.Height) <= copyWidth
+	fits := min(s.Width, s.Height) <= maxCopiedShortSide && max(s.Width, s.Height) <= maxCopiedLongSide
 	return isSupported && !rotated && isProgressive && hasSquarePixels && fits
 }
 
@@ -210,12 +209,12 @@ func (s *probedStream) canCopyVideo() bool {
 // if full transcoding was requested after a failure, if the video is HDR, or if a copy would show
 // frames that the file marks as hidden: any at its start, or more than maxHiddenVideo in all.
 func (r *probeResult) copiesVideo(t *probedStream) bool {
-	return !r.transcodeAll && t.canCopyVideo() && !t.isHDR() && !r.hasHiddenPackets(t) && r.hidden[t.Index] <= maxHiddenVideo
+	return !r.transcodeAll && t.canCopyVideo() && !t.isHDR() && !r.startsWithHiddenPacket(t) && r.hidden[t.Index] <= maxHiddenVideo
 }
 
-// hasHiddenPackets reports whether a stream starts with packets that were trimmed away. Phones
-// leave such packets in the file and only mark where playback starts.
-func (r *probeResult) hasHiddenPackets(t *probedStream) bool {
+// startsWithHiddenPacket reports whether a stream starts with packets that were trimmed away.
+// Phones leave such packets in the file and only mark where playback starts.
+func (r *probeResult) startsWithHiddenPacket(t *probedStream) bool {
 	for _, p := range r.Packets {
 		if p.Stream == t.Index {
 			return strings.Contains(p.Flags, "D") // the decoder must discard the packet
@@ -251,7 +250,7 @@ func (r *probeResult) ffmpegArgs(format string) (args []string, copiesAnyStream 
 		return nil, false, err
 	}
 	args = append([]string{"-hide_banner", "-nostdin", "-v", "error", "-threads", ffmpegThreads}, inputArgs(format)...)
-	audioInput := "0:"
+	audioInput := "0:" // for -map: the number of the input that supplies the audio
 	if video != nil && audio != nil && !r.copiesVideo(video) {
 		// Open the file a second time for the audio. With a single input, ffmpeg would buffer the
 		// audio while it waits for the next video frame, which may be an hour later.

@@ -45,7 +45,7 @@ func (u *Uploads) Run(ctx context.Context) error {
 	var workers sync.WaitGroup
 	var replicating atomic.Bool
 	defer workers.Wait()
-	checkLost := true
+	isCheckDue := true
 	for {
 		for f, l := u.reserveNext(); f != nil && ctx.Err() == nil; f, l = u.reserveNext() {
 			workers.Go(func() {
@@ -58,11 +58,11 @@ func (u *Uploads) Run(ctx context.Context) error {
 		}
 		// Once per checkInterval, handle lost uploads, and replicate a file unless a replication is
 		// running.
-		if checkLost {
+		if isCheckDue {
 			if err := errors.Join(u.takeOverLost(ctx), u.failLost(ctx)); err != nil && ctx.Err() == nil {
 				u.Log.Warn("failed to check for lost uploads; retrying in one minute", "error", err)
 			}
-			checkLost = false
+			isCheckDue = false
 			if !replicating.Swap(true) {
 				workers.Go(func() {
 					defer replicating.Store(false)
@@ -75,10 +75,13 @@ func (u *Uploads) Run(ctx context.Context) error {
 		case <-tick.C:
 			u.scheduler.rotate(u.Now(), u.Busy())
 		case <-check.C:
-			checkLost = true
-			u.measureAges(false) // saves them only if that is due
+			isCheckDue = true
+			// The ages say how long each incomplete or failed upload has been waiting.
+			const isFinal = false
+			u.measureAges(isFinal)
 		case <-ctx.Done():
-			u.measureAges(true) // always saves them
+			const isFinal = true // so the ages are saved even if that is not due
+			u.measureAges(isFinal)
 			return nil
 		}
 	}
@@ -202,7 +205,8 @@ func (u *Uploads) process(ctx context.Context, f *file, l lane) error {
 	u.mu.Lock()
 	meta, receivedAt := f.Metadata, f.lastDataAt
 	u.mu.Unlock()
-	// New leaves the session empty if the stored metadata is damaged.
+	// The session is the ID of the recording that the file is converted into. It is empty if the
+	// stored metadata was found damaged at start-up.
 	if meta.Video.Session == "" {
 		return u.rebuildMetadata(ctx, f, meta)
 	}
@@ -220,7 +224,7 @@ func (u *Uploads) process(ctx context.Context, f *file, l lane) error {
 	if err == nil {
 		var upload catalog.Upload
 		if upload, err = u.Catalog.Upload(ctx, video); err == nil && upload.Session != meta.Video.Session {
-			u.discard(f) // another node has taken over the upload
+			u.discard(f) // another node has taken over the upload, under a new session
 			return u.Lifecycle.DiscardAttempt(ctx, meta.Video.Session)
 		}
 	}

@@ -15,7 +15,7 @@ type lane int
 const (
 	laneUnprobed lane = iota // files that ffprobe has not examined yet
 	laneNoVideo              // audio files, and files whose video is only copied
-	laneQuick
+	laneQuick                // this lane and the next two transcode video, and differ in its duration
 	laneMedium
 	laneLong
 	numLanes
@@ -58,9 +58,9 @@ type job struct {
 	bytes     atomic.Int64 // bytes of output so far
 
 	// guarded by scheduler.mu
-	runTime, idleTime time.Duration
-	runningSince      time.Time // when it last started running; zero while paused
-	lastOutput        int64     // bytes of output at the end of the previous time slice
+	runTime, idleTime time.Duration // how long it has run in all, and since its last output
+	runningSince      time.Time     // when it last started running; zero while paused
+	lastOutput        int64         // bytes of output at the end of the previous time slice
 }
 
 // scheduler time-slices the jobs. The first job runs and the others are paused. All jobs are paused

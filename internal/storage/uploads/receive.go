@@ -138,10 +138,11 @@ func (u *Uploads) checkPartial(ctx context.Context, f *file, meta *Metadata, par
 	received, checked := f.received, f.checkedBytes
 	u.mu.Unlock()
 	// Check once when the format can be detected, and then after every quotaCheckBytes.
-	if received < minFileSize || checked > 0 && received-checked < quotaCheckBytes {
+	wasCheckedRecently := checked > 0 && received-checked < quotaCheckBytes
+	if received < minFileSize || wasCheckedRecently {
 		return nil
 	}
-	if checked == 0 {
+	if checked == 0 { // the first check
 		if _, err := detectFileFormat(partialFile); err != nil {
 			if errors.Is(err, ErrFormat) {
 				u.discard(f)
@@ -204,7 +205,7 @@ func (u *Uploads) Complete(ctx context.Context, user int64, id string, details *
 }
 
 // findProcessed returns the video of an upload that has already been processed, for a client that
-// missed the response.
+// missed the response. It returns notFound if the user has no such video.
 func (u *Uploads) findProcessed(ctx context.Context, user int64, id string, notFound error) (catalog.Video, error) {
 	if _, err := u.Catalog.Upload(ctx, id); err != nil {
 		return catalog.Video{}, notFound

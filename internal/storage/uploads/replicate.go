@@ -74,6 +74,7 @@ func (u *Uploads) nextUnreplicated() (next *file, meta Metadata) {
 	for _, candidate := range u.files {
 		// Consider complete files that still await conversion and are due for replication. Prefer
 		// the file that was checked longest ago, and then the oldest file.
+		// Whole means fully received, and Film is the result of the conversion.
 		awaitsConversion := candidate.Whole && candidate.Video.Session != "" && candidate.Film == nil && candidate.Failed.IsZero()
 		isDue := u.Now().Sub(candidate.lastDataAt) >= replicateDelay && u.Now().Sub(candidate.replicaCheckedAt) >= replicaCheckInterval
 		if !awaitsConversion || !isDue {
@@ -105,7 +106,7 @@ func (u *Uploads) sendReplica(ctx context.Context, node string, f *file, meta Me
 	}
 	conn := replication.Attach(ctx, stream)
 	defer conn.Close()
-	meta.Of = u.Self
+	meta.Of = u.Self // a replica names the node that owns the original file
 	if err := conn.Send(&meta); err != nil {
 		return fmt.Errorf("send upload: %w", err)
 	}
@@ -268,7 +269,7 @@ func (u *Uploads) takeOver(ctx context.Context, f *file) error {
 	case failedOnOwner, isOnThirdNode, v.State == catalog.Published:
 		u.discardReplica(f)
 		return nil
-	case upload.Node != u.Self:
+	case upload.Node != u.Self: // the owner still has the upload, so keep the replica
 		return nil
 	}
 	return u.adopt(f, upload.Session)

@@ -31,9 +31,9 @@ func checkSize(file *os.File, format string) error {
 	return nil
 }
 
-// declaredSize returns the minimum size of a complete file, according to its headers. The last two
-// arguments are the results of readHead. It returns 0 if the file declares no size, for example
-// because a recorder was interrupted.
+// declaredSize returns the minimum size of a complete file, according to its headers. head holds the
+// first bytes after any ID3 tags, which start at offset. It returns 0 if the file declares no size,
+// for example because a recorder was interrupted.
 func declaredSize(r io.ReaderAt, format string, head []byte, offset int64) int64 {
 	// The cases below read fixed offsets within the first 64 bytes.
 	if len(head) < 64 {
@@ -60,7 +60,8 @@ func declaredSize(r io.ReaderAt, format string, head []byte, offset int64) int64
 // declare a placeholder near 2 or 4 GiB instead. For those it returns 0.
 func riffSize(head []byte) int64 {
 	size := int64(binary.LittleEndian.Uint32(head[4:]))
-	isPlaceholder := size >= 1<<30 && (size+1<<20)%(1<<31) <= 2<<20 // within 1 MiB of 2 or 4 GiB
+	const mib, gib = 1 << 20, 1 << 30
+	isPlaceholder := size >= gib && (size+mib)%(2*gib) <= 2*mib // within 1 MiB of 2 or 4 GiB
 	if isPlaceholder {
 		return 0
 	}
@@ -124,7 +125,8 @@ func matroskaSize(head []byte) int64 {
 	// value with all bits set means that the size is unknown.
 	width := bits.LeadingZeros8(rest[0]) + 1
 	unknown := uint64(1)<<(7*width) - 1
-	size := binary.BigEndian.Uint64(rest) >> (64 - 8*width) & unknown
+	field := binary.BigEndian.Uint64(rest) >> (64 - 8*width)
+	size := field & unknown // without the bits that give the width
 	if size == unknown {
 		return 0
 	}
