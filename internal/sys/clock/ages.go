@@ -121,12 +121,14 @@ func (a *Ages) advance() {
 	for key, entry := range a.entries {
 		entry.Elapsed += elapsed
 		// The new age needs no saving if it can be recomputed from Existed and a confirmed clock.
-		a.dirty = a.dirty || !confirmed || entry.Existed == 0
+		canBeRecomputed := confirmed && entry.Existed != 0
+		a.dirty = a.dirty || !canBeRecomputed
 		switch {
 		case confirmed && entry.Existed == 0:
 			// Round up to the next second, so that an age derived from this time is never too high.
 			entry.Existed = wall.Add(-entry.Elapsed).Unix() + 1
 		case confirmed:
+			// The time since Existed also covers the periods in which the node was switched off.
 			entry.Elapsed = max(entry.Elapsed, wall.Sub(time.Unix(entry.Existed, 0)))
 		}
 		a.entries[key] = entry

@@ -101,8 +101,8 @@ func IsUnreadable(err error) bool {
 type File struct {
 	Name string // relative to the data directory
 	Part Part
-	// Permanent is set if a second copy without the file means that the file was lost. Otherwise it
-	// means that an earlier release deleted the file.
+	// Permanent decides what happens if only the second copy exists. If it is set, the file was lost
+	// and is restored. Otherwise an earlier release deleted it on purpose, and the copy is removed.
 	Permanent bool
 	// Expendable is set if the node should start without the file when both copies are damaged.
 	Expendable bool
@@ -140,7 +140,7 @@ func (f File) Repair(dataDir string) error {
 		}
 		f.replaceDamagedSpare(dataDir, content)
 		return nil
-	case spareIntact:
+	case spareIntact: // from here on, the file itself is missing or damaged
 		return f.restoreFromSpare(dataDir, spare)
 	case f.Expendable:
 		return f.discardBothCopies(dataDir)

@@ -20,7 +20,7 @@ const (
 	roundInterval = 2 * time.Second
 	// observeTimeout limits one run of a check that honors its context.
 	observeTimeout = 5 * time.Second
-	// StaleAfter is how long an overdue observation still counts.
+	// StaleAfter is how long a check's results stay valid after its next run was due.
 	StaleAfter = 8 * time.Second
 	// patience is how long a result may be Unknown before that is a problem.
 	patience = 20 * time.Second
@@ -199,7 +199,7 @@ func (m *Monitor) Results() []Result {
 	}
 	for i := range all {
 		r := &all[i]
-		if r.AllSubjects { // the whole check has not reported, which is attributed to this node
+		if r.AllSubjects { // the check has failed or is overdue, which is a problem of this node
 			r.Subject, r.Name = m.node.ID(), m.node.Name()
 		}
 		m.describe(r)

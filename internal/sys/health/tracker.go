@@ -84,12 +84,12 @@ func (t *tracker) finish(found []Result, err error, now time.Time) {
 		return
 	}
 	t.validUntil = now.Add(max(t.Interval, roundInterval) + StaleAfter)
-	t.results = t.withHeld(t.continued(found, now), now)
+	t.results = t.withHeld(t.withHistory(found, now), now)
 }
 
-// continued adds the history to the new results. A result keeps its since time if the previous run
+// withHistory adds the history to the new results. A result keeps its since time if the previous run
 // had the same result, and its troubledAt time if its promise was troubled already.
-func (t *tracker) continued(found []Result, now time.Time) []tracked {
+func (t *tracker) withHistory(found []Result, now time.Time) []tracked {
 	since := make(map[identity]time.Time, len(t.results))
 	troubledAt := map[promise]time.Time{}
 	for i := range t.results {
@@ -172,7 +172,7 @@ func (t *tracker) stale(r tracked) tracked {
 
 // show returns a result as it is to be displayed, with its age. A problem in its grace period
 // becomes Unknown. An Unknown result becomes an Unchecked warning once it has lasted for
-// too long. A problem that users may dismiss gets an ID.
+// the duration patience. A problem that users may dismiss gets an ID.
 func (t *tracker) show(r tracked, now time.Time) Result {
 	shown := r.Result
 	switch {
@@ -181,8 +181,8 @@ func (t *tracker) show(r tracked, now time.Time) Result {
 	case r.State == Unknown && r.isTroubled() && now.Sub(r.since) >= patience:
 		shown.Reason, shown.Warning = Unchecked.Code, true
 	case r.State == Bad && t.reason(r.Reason).Dismissible:
-		// A dismissal is stored under this ID. It changes when the problem recurs, which is then
-		// listed again.
+		// Event also holds the ID under which a dismissal is stored. The ID changes when the problem
+		// recurs, which is then listed again.
 		shown.Event = fmt.Sprintf("%x-%x", r.troubledAt.UnixMilli(), crc32.ChecksumIEEE([]byte(r.Item)))
 	}
 	shown.Seconds = int64(now.Sub(r.since) / time.Second)

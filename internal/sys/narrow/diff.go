@@ -25,7 +25,8 @@ func (r *Rules) Withdrawn(old, next string, newKey func() string) []Step {
 // diff collects the steps that lead from an old value to the narrower parts of the next one.
 type diff struct {
 	newKey func() string
-	// forRestore means that the next value is a summary; see Rules.Restore.
+	// forRestore means that the old value comes from a backup, and that the next value is only a
+	// summary, which has no keys or other secrets; see Rules.Restore.
 	forRestore bool
 	// keepsContent means that the old value may really be the more recent one. Its texts and the items
 	// of its lists are then left alone, and only the rules of compareOrder apply.
@@ -34,7 +35,8 @@ type diff struct {
 	steps []Step
 }
 
-// place locates an object for a Step.
+// place locates an object for a Step: path names the fields that lead to it, and where holds values
+// that it must have, such as its id fields.
 type place struct {
 	path  []string
 	where Fields
@@ -89,7 +91,8 @@ func (d *diff) compareObject(o object, path []string, old, next map[string]any) 
 	}
 }
 
-// compareOrder handles the rules by which one of any two values is the narrower.
+// compareOrder handles the rules that rank values, such as a higher minimum or a longer list of
+// exceptions. It adds a step if the new value ranks as narrower, and ignores fields with other rules.
 func (d *diff) compareOrder(f field, at place, was, now any) {
 	switch f.rule {
 	case rulePrefer:
@@ -126,7 +129,8 @@ func (d *diff) comparePreferred(f field, at place, was, now any) {
 	}
 }
 
-// compareContent handles the rules by which an edit withdraws the value that it replaces.
+// compareContent handles the rules by which an edit withdraws the value that it replaces, such as a
+// text or a key. It ignores fields with other rules.
 func (d *diff) compareContent(f field, at place, was, now any) {
 	if d.keepsContent || equal(was, f.zero) || !f.isReplaced(was, now) {
 		return
@@ -158,7 +162,7 @@ func (d *diff) compareContent(f field, at place, was, now any) {
 
 func (d *diff) compareText(f field, at place, edit TextEdit) {
 	switch {
-	case !edit.RemovesWords():
+	case !edit.RemovesWords(): // nothing is withdrawn
 	case d.forRestore: // nobody else has edited the text, so the newer one can replace it
 		d.add(at.set(f.name, edit.New))
 	default:
@@ -182,6 +186,7 @@ func (d *diff) compareItems(f field, at place, was, now []any) {
 			d.compareObject(f.inner, path, old, asObject(now[i]))
 			continue
 		}
+		// The item was removed. In a restore, package grants revokes some kinds of items by itself.
 		ignoresRemoval := d.keepsContent || d.forRestore && f.isRevokedByKind()
 		if !ignoresRemoval {
 			d.withdrawItem(f.inner, place{path: path, where: f.inner.identity(old)}, old)
@@ -201,7 +206,8 @@ func (d *diff) compareMap(f field, at place, was, now map[string]any) {
 	}
 }
 
-// withdrawItem handles an item that the edit has removed. It turns the item off if it has a switch.
+// withdrawItem handles an item that the edit has removed. If one of its fields has ruleOff, it
+// turns the item off. Otherwise it removes the item.
 func (d *diff) withdrawItem(o object, at place, old map[string]any) {
 	i := slices.IndexFunc(o, func(f field) bool { return f.rule == ruleOff })
 	if i < 0 {
@@ -211,7 +217,8 @@ func (d *diff) withdrawItem(o object, at place, old map[string]any) {
 	d.turnOff(o[i], at, old)
 }
 
-// turnOff sets the switch that a field's rule names, unless it was set before the edit.
+// turnOff sets the boolean that a field's tag names, such as "paused" in "off=paused", unless it was
+// set before the edit.
 func (d *diff) turnOff(f field, at place, old map[string]any) {
 	if old[f.argument] != true {
 		d.add(at.set(f.argument, true))

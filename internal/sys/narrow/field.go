@@ -12,7 +12,8 @@ import (
 	"time"
 )
 
-// A rule is the word of a tag that says which value is narrower. See the package documentation.
+// A rule is the word of a field's "narrow" tag that says which of two values is narrower, that is,
+// publishes less. The package documentation explains each rule.
 type rule string
 
 const (
@@ -41,9 +42,9 @@ type field struct {
 	name     string // in JSON
 	rule     rule
 	argument string // what follows the rule's "="
-	kind     string // what follows "kind="
-	isID     bool
-	isGrant  bool
+	kind     string // what follows "kind=": the withdrawals.Kind that carries the field through a restore
+	isID     bool   // the field identifies its object, such as an item of a list
+	isGrant  bool   // the field holds a key or an address
 
 	shape     reflect.Kind // of the field's type
 	zero      any          // what a missing value stands for

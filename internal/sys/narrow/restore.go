@@ -8,7 +8,8 @@ import (
 
 // A restore compares a value from a backup with a summary of the newer value, which a node has
 // written to an unencrypted list (see package withdrawals). The summary therefore has only the fields
-// that can narrow, and no grants, which are keys or addresses. Package grants handles those.
+// that can narrow, and no grants, which are keys or addresses. Package grants restores those, with one
+// grants.Kind for each kind of key or address.
 
 // NeedsSummary reports whether Restore can change any value.
 func (r *Rules) NeedsSummary() bool {
@@ -23,8 +24,8 @@ func (r *Rules) Summary(value string) (json.RawMessage, error) {
 // Restore returns an older value, narrowed to the summary of a newer one. The summary is nil if the
 // value has been removed, and the result is "" if the older one must be removed too.
 //
-// The argument isFormer says that the newer state once had the older value. Otherwise that value may
-// be the more recent one, so Restore does not replace or remove its texts and items.
+// isFormer says that the summarized state once had the backup's value. Otherwise the backup's value
+// may really be the more recent one, so Restore does not replace or remove its texts and items.
 func (r *Rules) Restore(older string, summary json.RawMessage, isFormer bool) (string, error) {
 	switch {
 	case summary == nil && !isFormer:
@@ -77,12 +78,14 @@ func (f field) hasItems() bool {
 func (f field) isSummarized() bool {
 	hasSummarizedPart := slices.ContainsFunc(f.inner, field.isSummarized)
 	switch {
-	// A field tagged "kind" has its own lines in the list. The keys of a map can be secret addresses.
+	// Package withdrawals lists a field tagged "kind" separately. A map is left out because its keys
+	// can be secret addresses.
 	case f.kind != "", f.shape == reflect.Map:
 		return false
 	case f.rule == ruleNested:
 		return hasSummarizedPart
 	case f.hasItems():
+		// A list is needed to narrow its items, or to find the removed ones.
 		return hasSummarizedPart || !f.isRevokedByKind()
 	}
 	return f.rule != ruleNone && !f.isGrant

@@ -9,7 +9,8 @@ import (
 	"strings"
 )
 
-// Rules holds the declarations of a struct's fields. It is immutable.
+// Rules holds the "narrow" tags of a struct's fields. Each tag declares which of a field's values
+// publishes less. Rules is immutable.
 type Rules struct {
 	typ  reflect.Type
 	root object
@@ -101,7 +102,8 @@ func readObject(t reflect.Type) (o object, err error) {
 	return o, err
 }
 
-// checkSwitches reports each "off" that does not name a boolean of the same object.
+// checkSwitches reports each tag "off=FIELD" whose FIELD is not a boolean of the same object, with
+// false as its default.
 func (o object) checkSwitches() (err error) {
 	for _, f := range o {
 		isSwitch := func(other field) bool { return other.name == f.argument && other.zero == false }

@@ -75,10 +75,11 @@ func (r *Rule) Overlap(other *Rule, now time.Time) (time.Weekday, bool) {
 	otherStart, otherEnd := other.offsets()
 	_, zoneOffset := now.Zone()
 	// Dates in this package are midnights in UTC, so express the local time as if it were UTC.
-	wall := now.Add(time.Duration(zoneOffset) * time.Second)
+	localNow := now.Add(time.Duration(zoneOffset) * time.Second)
 	today := dateOf(now, now.Location())
 	first, last := r.searchRange(other, today)
-	// The other period can start on the day before, the same day or the day after.
+	// The other period can start on the day before, the same day or the day after. shift is the
+	// difference between its date and that of r's period.
 	for shift := -day; shift <= day; shift += day {
 		if otherStart+shift >= end || otherEnd+shift <= start { // the times of day do not overlap
 			continue
@@ -86,7 +87,7 @@ func (r *Rule) Overlap(other *Rule, now time.Time) (time.Weekday, bool) {
 		overlapEnd := min(end, otherEnd+shift) // counted from midnight
 		// overlapsOn reports whether r has a period on a date whose overlap has not ended yet.
 		overlapsOn := func(date time.Time) bool {
-			return date.Add(overlapEnd).After(wall) && r.startsOn(date) && other.startsOn(date.Add(shift))
+			return date.Add(overlapEnd).After(localNow) && r.startsOn(date) && other.startsOn(date.Add(shift))
 		}
 		for _, d := range r.Days {
 			// Visit this weekday in every week, starting in the week of the day before first,

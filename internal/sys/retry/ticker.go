@@ -38,8 +38,8 @@ func NewTicker(interval time.Duration) *Ticker {
 // Next returns a channel that receives the next tick. It must be called again for each wait.
 func (t *Ticker) Next() <-chan time.Time {
 	// Stop returns false only if the caller has received the previous tick. The next tick is then
-	// the first one after the start of that wait. If the caller was slow, that tick is already due
-	// and fires at once.
+	// the first further one after the previous call of Next. If the caller has been slow since, that
+	// tick is already due and fires at once.
 	if wasReceived := !t.timer.Stop(); wasReceived {
 		t.advance(t.waitedAt)
 	}

@@ -62,6 +62,7 @@ func (s *Sandbox) probe(ctx context.Context, path string) (Report, error) {
 	// that are chosen, and causes the reason why each of the others failed.
 	causes := map[protection]error{}
 	wanted := supported
+	// Landlock suffices if it alone can keep the program away from the node's private directories.
 	landlockSuffices, err := landlockProtects(path, s.privateDirs)
 	if err != nil { // Landlock is unusable, so go on without it and report why
 		wanted &^= landlock
@@ -73,7 +74,8 @@ func (s *Sandbox) probe(ctx context.Context, path string) (Report, error) {
 	}
 	if s.runVersion(ctx, path, active) != nil {
 		// If the program fails even without any protection, the sandbox is not the cause.
-		if err := s.runVersion(ctx, path, 0); err != nil {
+		const noProtection protection = 0
+		if err := s.runVersion(ctx, path, noProtection); err != nil {
 			return Report{}, fmt.Errorf("start %s: %w", path, errors.Join(ctx.Err(), err))
 		}
 		active = s.probeEach(ctx, path, wanted, landlockSuffices, causes)

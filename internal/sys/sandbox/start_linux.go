@@ -29,6 +29,7 @@ const (
 // because Pdeathsig kills the program when the thread exits.
 func start(cmd *exec.Cmd, l Limits, protections protection, privateDirs ...string) (*Process, error) {
 	p := &Process{cmd: cmd, exited: make(chan struct{}), ended: make(chan struct{})}
+	// p.exited is closed when the program has exited, and p.ended when its thread is done too.
 	started := make(chan error)
 	go func() {
 		defer close(p.ended)
@@ -121,7 +122,9 @@ func lowerPriority(increment int) error {
 	if err != nil {
 		return err
 	}
-	return unix.Setpriority(unix.PRIO_PROCESS, 0, min(max(20-priority, 0)+increment, 19))
+	const maxNice = 19
+	nice := max(20-priority, 0)
+	return unix.Setpriority(unix.PRIO_PROCESS, 0, min(nice+increment, maxNice))
 }
 
 // capToHardLimit returns n, or the node's own hard limit of a resource if that is lower.

@@ -82,7 +82,7 @@ func evaluate(ctx context.Context, r state.Reader, all []*requirement) ([]condit
 }
 
 // releaseChanged ends each requirement whose rows a command has changed, so that a request's own
-// change does not block its later commands.
+// change does not block its later commands. changed[i] belongs to all[i].
 func releaseChanged(all []*requirement, changed []bool) {
 	for i := range changed {
 		if changed[i] {
