@@ -40,7 +40,7 @@ type Emulation struct {
 type Page struct {
 	tb   testing.TB
 	ctx  context.Context
-	bidi *bidiTab // nil in Chromium
+	bidi *bidiTab // drives the tab with WebDriver BiDi; nil in Chromium, which uses DevTools
 	// closeTab ends ctx, and so every action that is under way.
 	closeTab context.CancelFunc
 	// These are set only in a Page that Frame has returned.
@@ -87,7 +87,8 @@ func (l Emulation) apply(ctx context.Context, t *chromedp.Target) (none chromedp
 		scale = 2
 	}
 	version, err := chromedp.CallBrowser(ctx, browser.GetVersion, cdp.Empty{})
-	// Never disable touch, because that would also reset the mouse that blink-settings declares.
+	// Never disable touch, because that would also remove the mouse that Chromium's start-up flag
+	// blink-settings declares.
 	if l.Phone && err == nil {
 		err = call(ctx, t, emulation.SetTouchEmulationEnabled, emulation.SetTouchEmulationEnabledParams{Enabled: true})
 	}

@@ -46,6 +46,7 @@ func (s *Services) ServeDNS(w dns.ResponseWriter, query *dns.Msg) {
 	reply.Authoritative, reply.RecursionAvailable = true, true
 	kind := dns.TypeToString[q.Qtype]
 	if value := s.Record(strings.ToLower(strings.TrimSuffix(q.Name, ".")), kind); value != "" {
+		// This is a line of a zone file, with a TTL of one second.
 		if record, err := dns.NewRR(q.Name + " 1 " + kind + " " + value); err == nil {
 			reply.Answer = append(reply.Answer, record)
 		}

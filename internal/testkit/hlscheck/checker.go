@@ -11,9 +11,9 @@ import (
 // Values that all of Shoal's playlists share.
 const (
 	targetDuration = 2 * time.Second
-	holdBack       = 6 * time.Second
-	skipUntil      = 12 * time.Second
-	partsWindow    = 6 * time.Second
+	holdBack       = 6 * time.Second  // HOLD-BACK
+	skipUntil      = 12 * time.Second // CAN-SKIP-UNTIL
+	partsWindow    = 6 * time.Second  // parts are listed up to this far from the end of the playlist
 	// maxDateDrift is how far a date may differ from the previous date plus its segment's duration.
 	// Both dates and RTMP timestamps are rounded to milliseconds.
 	maxDateDrift = 20 * time.Millisecond
@@ -124,8 +124,8 @@ func (c *checker) checkSegment(p *playlist, s *segment) {
 		if q.duration > p.partTarget || q.duration == 0 {
 			c.recordViolation(ruleLongPart, partLabel(s, n), "duration %v, target %v", q.duration, p.partTarget)
 		}
-		// Independent parts and a segment's last part may be short (draft-pantos-hls-rfc8216bis,
-		// section 4.4.4.9).
+		// Parts at which decoding can start (INDEPENDENT) and a segment's last part may be short
+		// (draft-pantos-hls-rfc8216bis, section 4.4.4.9).
 		if !q.independent && n < len(s.parts)-1 && q.duration < p.partTarget*85/100 {
 			c.recordViolation(ruleShortPart, partLabel(s, n), "duration %v, target %v, and not the last part of its segment",
 				q.duration, p.partTarget)
@@ -137,6 +137,7 @@ func (c *checker) checkSegment(p *playlist, s *segment) {
 }
 
 // checkNames checks that file names consist of rendition, epoch and number, without a directory.
+// The epoch rises when the stream is claimed anew, as by another node.
 func (c *checker) checkNames(s *segment) {
 	initName, ok := m3u8.ParseName(s.init)
 	if !ok || initName.Sort != m3u8.InitFile || initName.Rendition != c.rendition {
@@ -150,8 +151,11 @@ func (c *checker) checkNames(s *segment) {
 	if s.complete() {
 		n, ok := m3u8.ParseName(s.uri)
 		want := m3u8.Name{Sort: m3u8.SegmentFile, Rendition: c.rendition, Epoch: epoch, Number: s.number}
-		if c.classic { // a classic playlist numbers its segments separately
-			want = m3u8.SegmentName(c.rendition, epoch, max(n.Number, s.number), n.Part)
+		if c.classic {
+			// A classic segment may merge several low-latency segments. Its name has the number of the
+			// first, which must be at least its own number, and their count in the field Part.
+			first, count := max(n.Number, s.number), n.Part
+			want = m3u8.SegmentName(c.rendition, epoch, first, count)
 		}
 		if !ok || n != want {
 			c.recordViolation(ruleNames, segmentLabel(s), "URI is %q, want %q", s.uri, want)

@@ -20,7 +20,7 @@ type classicFollower struct {
 	url         string
 	latest      *playlist
 	segments    map[uint64]segment // every segment listed so far, by number
-	independent map[uint64]bool    // the segments that were declared independent
+	independent map[uint64]bool    // the segments listed under EXT-X-INDEPENDENT-SEGMENTS
 }
 
 // followClassic reloads the classic playlists once a second, which is more often than players do,
@@ -75,7 +75,8 @@ func (sess *session) checkSameVariants(classics []variant) {
 // reload fetches the playlist once, checks it by itself and against the previous version, and
 // remembers its segments for compareWith.
 func (c *classicFollower) reload(ctx context.Context, cl *client) error {
-	res, err := cl.get(ctx, c.url, true)
+	const useGzip = true
+	res, err := cl.get(ctx, c.url, useGzip)
 	if err != nil {
 		return err
 	}
@@ -91,8 +92,8 @@ func (c *classicFollower) reload(ctx context.Context, cl *client) error {
 		c.recordViolation(ruleParse, "", "%v", err)
 		return nil
 	}
-	const blocking, ended, usedGzip = false, false, true
-	cl.checkPlaylistHeaders(res, blocking, ended, usedGzip)
+	const blocking, ended = false, false
+	cl.checkPlaylistHeaders(res, blocking, ended, useGzip)
 	c.checkPlaylist(p)
 	if c.latest != nil {
 		c.checkUpdate(c.latest, p)
@@ -159,6 +160,7 @@ func expectedClassicSegment(s *segment, names []m3u8.Name, byURI map[string]*fet
 	want.number, want.uri, want.parts = s.number, s.uri, nil
 	// The classic playlist omits a discontinuity if the media continues across it.
 	want.discontinuity = want.discontinuity && s.discontinuity
+	// Its discontinuity sequence number may therefore be lower, but not higher.
 	want.discSeq = min(want.discSeq, s.discSeq)
 	return want
 }

@@ -32,7 +32,7 @@ func (r *response) elapsed() time.Duration { return r.answered.Sub(r.began) }
 type client struct {
 	http      *http.Client
 	rec       *recorder
-	tolerance time.Duration
+	tolerance time.Duration // how late a response may be
 
 	mu        sync.Mutex
 	checksums map[string][sha256.Size]byte // of immutable files, by URL
@@ -152,7 +152,8 @@ func (c *client) checkPlaylistHeaders(r *response, blocking, ended bool, useGzip
 
 // getMedia fetches an immutable file and records its hash.
 func (c *client) getMedia(ctx context.Context, u string) (*response, error) {
-	r, err := c.get(ctx, u, false)
+	const useGzip = false
+	r, err := c.get(ctx, u, useGzip)
 	if err == nil && r.status == http.StatusOK {
 		c.checkMediaResponse(r)
 	}

@@ -46,7 +46,8 @@ var serverControl = regexp.MustCompile(`#EXT-X-SERVER-CONTROL.*`)
 func (sess *session) checkSameControl(ctx context.Context) {
 	var first string
 	for _, v := range sess.variants {
-		res, err := sess.client.get(ctx, sess.siblingURL(v.listed), false)
+		const useGzip = false
+		res, err := sess.client.get(ctx, sess.siblingURL(v.listed), useGzip)
 		if err != nil {
 			sess.rec.recordViolation(ruleMaster, v.listed, "cannot load the playlist (%v)", err)
 			continue
@@ -68,7 +69,7 @@ func renditionOf(file string) media.RenditionID {
 }
 
 // checkRenditionReports checks that each EXT-X-RENDITION-REPORT that f received referred to a part
-// that existed and was recent.
+// that existed and was recent. With that tag, a playlist names the newest part of another rendition.
 func (sess *session) checkRenditionReports(f *follower) {
 	for _, r := range f.reported {
 		i := slices.IndexFunc(sess.followers, func(o *follower) bool { return o.file == r.uri })
@@ -111,6 +112,8 @@ func (sess *session) checkPartReport(r receivedReport, f, other *follower) {
 	where := fmt.Sprintf("%s in %s: segment %d part %d", r.uri, f.file, r.segment, r.part)
 	switch {
 	case n == len(seen): // the reported part is newer than all that were seen
+		// That is a violation if its segment cannot exist yet, or if the follower was still seeing
+		// older parts well after the report.
 		last := seen[n-1]
 		if r.segment > last.newestPossibleSegment(r.at) || last.at.Sub(r.at) > sess.opts.Tolerance {
 			sess.rec.recordViolation(ruleReport, where, "the part never existed; the last was segment %d part %d",
@@ -128,6 +131,7 @@ func (sess *session) checkPartReport(r receivedReport, f, other *follower) {
 		}
 		return
 	}
+	// The reported part was seen, or precedes all sightings. It must not have been long outdated.
 	if n+1 < len(seen) {
 		if late := r.at.Sub(seen[n+1].at); sess.isOutdated(r, late) {
 			sess.rec.recordViolation(ruleReport, where, "the next part was listed %v before the report", late)

@@ -14,18 +14,18 @@ import (
 // fetcher fetches the files in a rendition's playlist, in order, and checks the media. One
 // goroutine uses it.
 type fetcher struct {
-	checker *checker
-	client  *client
-	base    string // URL of the playlist
-	stats   Stats  // counts of the fetched files
-	pauses  bool   // see Options.AllowStalls
-	inits   map[string]*initSegment
+	checker     *checker
+	client      *client
+	base        string // URL of the playlist
+	stats       Stats  // counts of the fetched files
+	allowStalls bool   // the encoder may stall, and then send a burst of parts
+	inits       map[string]*initSegment
 
 	// The position in the stream, and what has been fetched of the current segment.
 	started         bool   // the first segment with parts was found
 	segment         uint64 // the segment that the next part belongs to
-	part            int
-	begun           bool   // beginSegment has run for the segment
+	part            int    // the index of the next part in that segment
+	segmentBegun    bool   // beginSegment has run for the segment
 	partMissing     bool   // one of its parts could not be fetched
 	bytes           []byte // the concatenated parts fetched so far
 	chunks          []chunk
@@ -61,7 +61,7 @@ func (f *fetcher) fetchNew(ctx context.Context, v playlistVersion) {
 		}
 		partsAreUnlisted := s.complete() && len(s.parts) == 0 && !s.gap
 		missedParts := s.number > f.segment || partsAreUnlisted
-		if f.pauses && missedParts {
+		if f.allowStalls && missedParts {
 			// A resuming encoder can send a burst that is longer than the playlist's window of
 			// parts. Resynchronize at the next part.
 			f.resetTimeline()
@@ -71,8 +71,8 @@ func (f *fetcher) fetchNew(ctx context.Context, v playlistVersion) {
 			f.checker.recordViolation(ruleFetch, segmentLabel(s), "its parts were never seen after segment %d", f.segment)
 			f.reset(s.number)
 		}
-		if !f.begun {
-			f.begun = true
+		if !f.segmentBegun {
+			f.segmentBegun = true
 			f.beginSegment(ctx, s)
 		}
 		for n := f.part; n < len(s.parts); n++ {
@@ -87,7 +87,7 @@ func (f *fetcher) fetchNew(ctx context.Context, v playlistVersion) {
 }
 
 func (f *fetcher) reset(segment uint64) {
-	f.segment, f.part, f.begun, f.partMissing = segment, 0, false, false
+	f.segment, f.part, f.segmentBegun, f.partMissing = segment, 0, false, false
 	f.bytes, f.chunks = nil, nil
 }
 
@@ -162,7 +162,7 @@ func (f *fetcher) checkHint(v playlistVersion) {
 		f.client.checkMediaResponse(h.res)
 	case !listed && h.res.status == http.StatusNotFound:
 		f.stats.WrongHints++
-	case f.pauses && (h.res.status == http.StatusServiceUnavailable || h.res.status == http.StatusOK):
+	case f.allowStalls && (h.res.status == http.StatusServiceUnavailable || h.res.status == http.StatusOK):
 		// The request timed out, or the part came in a burst and is no longer listed.
 	default:
 		f.checker.recordViolation(ruleHint, h.uri, "listed: %v, but the request returned status %d", listed, h.res.status)
@@ -216,24 +216,26 @@ func (f *fetcher) checkChunks(init *initSegment, chunks []chunk, s *segment, n i
 	if !isOrdered(chunks) {
 		f.checker.recordViolation(ruleOrder, where, "chunks are not sorted by start time, audio first")
 	}
-	var video, audio, videoEnd, audioEnd time.Duration
+	var videoLength, audioLength, videoEnd, audioEnd time.Duration
+	// Decoding can start in an independent part, which has a keyframe (IDR) or a recovery point. Only
+	// a keyframe obliges the playlist to mark the part INDEPENDENT.
 	hasKeyframe, independent := false, false
 	for i := range chunks {
 		c := &chunks[i]
 		f.checkContinuity(c, where)
 		if c.video {
-			video += c.length()
+			videoLength += c.length()
 			videoEnd = ticks(c.dts+c.duration, c.timescale)
 			hasKeyframe, independent = hasKeyframe || c.key, independent || c.independent
 		} else {
-			audio += c.length()
+			audioLength += c.length()
 			audioEnd = ticks(c.dts+c.duration, c.timescale)
 		}
 	}
 	// A part's duration is that of its video, or that of its audio if it has no video.
-	duration, reached := video, videoEnd
-	if video == 0 {
-		duration, reached = audio, audioEnd
+	duration, partEnd := videoLength, videoEnd
+	if videoLength == 0 {
+		duration, partEnd = audioLength, audioEnd
 		// In a stream with video, count only the audio beyond the end of the previous part.
 		beyond := audioEnd - f.previousPartEnd
 		if init.video() != nil && f.previousPartEnd > 0 && beyond > 0 && beyond <= target {
@@ -243,7 +245,7 @@ func (f *fetcher) checkChunks(init *initSegment, chunks []chunk, s *segment, n i
 		hasKeyframe = init.video() == nil
 		independent = hasKeyframe
 	}
-	f.previousPartEnd = max(f.previousPartEnd, reached)
+	f.previousPartEnd = max(f.previousPartEnd, partEnd)
 	if (duration - pt.duration).Abs() > time.Millisecond {
 		f.checker.recordViolation(ruleDuration, where, "the listed duration is %v, but the media lasts %v", pt.duration, duration)
 	}

@@ -142,7 +142,8 @@ func (sess *session) addFollowers() error {
 func (sess *session) awaitPlaylist(ctx context.Context, f *follower) {
 	until := time.Now().Add(targetDuration)
 	for time.Now().Before(until) {
-		res, err := sess.client.get(ctx, f.url, false)
+		const useGzip = false
+		res, err := sess.client.get(ctx, f.url, useGzip)
 		if err != nil {
 			return
 		}
@@ -157,15 +158,16 @@ func (sess *session) awaitPlaylist(ctx context.Context, f *follower) {
 
 // loadMaster fetches and parses a multivariant playlist.
 func (sess *session) loadMaster(ctx context.Context, u string) ([]variant, error) {
-	res, err := sess.client.get(ctx, u, true)
+	const useGzip = true
+	res, err := sess.client.get(ctx, u, useGzip)
 	if err != nil {
 		return nil, err
 	}
 	if res.status != http.StatusOK {
 		return nil, fmt.Errorf("%s returned status %d: %s", fileName(u), res.status, res.body)
 	}
-	const blocking, ended, usedGzip = false, false, true
-	sess.client.checkPlaylistHeaders(res, blocking, ended, usedGzip)
+	const blocking, ended = false, false
+	sess.client.checkPlaylistHeaders(res, blocking, ended, useGzip)
 	all, err := parseMaster(string(res.body))
 	if err != nil {
 		sess.rec.recordViolation(ruleMaster, fileName(u), "%v", err)

@@ -27,7 +27,7 @@ type follower struct {
 	latest       *playlist // latest version, with deltas merged
 	requestCount int       // used to alternate delta updates and gzip
 	stats        Stats
-	delays       []time.Duration
+	delays       []time.Duration // how long each blocking reload took
 	seen         []partSighting
 	parts        map[uint64]int // part counts of the complete segments that were listed with parts
 	reported     []receivedReport
@@ -56,7 +56,7 @@ type playlistVersion struct {
 	at   time.Time
 }
 
-// hintRequest is a request for a preload hint's part.
+// hintRequest is a request for the part that EXT-X-PRELOAD-HINT announces before it exists.
 type hintRequest struct {
 	uri  string
 	done chan struct{}
@@ -71,12 +71,12 @@ func newFollower(rec *recorder, opts *Options, c *client, url string) *follower 
 		opts:    opts, client: c, url: url, parts: map[uint64]int{},
 	}
 	f.fetcher = fetcher{
-		checker: &f.checker,
-		client:  c,
-		base:    url,
-		pauses:  opts.AllowStalls,
-		inits:   map[string]*initSegment{},
-		nextDTS: map[uint32]uint64{},
+		checker:     &f.checker,
+		client:      c,
+		base:        url,
+		allowStalls: opts.AllowStalls,
+		inits:       map[string]*initSegment{},
+		nextDTS:     map[uint32]uint64{},
 	}
 	return f
 }
@@ -111,7 +111,8 @@ func (f *follower) run(ctx context.Context, deadline time.Time) error {
 // reload reloads the playlist part by part, and sends each version to the fetching goroutine. It
 // also requests the preload hints, on goroutines that it adds to the given WaitGroup.
 func (f *follower) reload(ctx context.Context, deadline time.Time, versions chan<- playlistVersion, hinting *sync.WaitGroup) error {
-	p, res, err := f.load(ctx, "", false) // the first request has no query, and does not block
+	const query, blocking = "", false // for the first request
+	p, res, err := f.load(ctx, query, blocking)
 	if err != nil {
 		return err
 	}
@@ -162,7 +163,8 @@ func (f *follower) requestHint(ctx context.Context, uri string, hinting *sync.Wa
 			h.err = err
 			return
 		}
-		h.res, h.err = f.client.get(ctx, u, false)
+		const useGzip = false
+		h.res, h.err = f.client.get(ctx, u, useGzip)
 	})
 	return h
 }
@@ -180,7 +182,8 @@ func (f *follower) awaitNext(ctx context.Context, deadline time.Time) (*playlist
 		if skip {
 			query += "&_HLS_skip=YES"
 		}
-		p, res, err := f.load(ctx, query, true)
+		const blocking = true
+		p, res, err := f.load(ctx, query, blocking)
 		if err != nil {
 			return nil, nil, err
 		}
@@ -283,7 +286,8 @@ func (f *follower) mergeDelta(p *playlist) (*playlist, error) {
 // checkDelta compares a merged delta update with the full playlist, if that is still the same
 // version.
 func (f *follower) checkDelta(ctx context.Context, query string, p *playlist) {
-	res, err := f.client.get(ctx, f.url+query, true)
+	const useGzip = true
+	res, err := f.client.get(ctx, f.url+query, useGzip)
 	if err != nil {
 		f.recordViolation(ruleDelta, query, "cannot fetch the full playlist: %v", err)
 		return

@@ -13,7 +13,8 @@ func (sess *session) probe(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
-	res, err := sess.client.get(ctx, u, false)
+	const useGzip = false
+	res, err := sess.client.get(ctx, u, useGzip)
 	if err != nil {
 		return err
 	}
@@ -22,7 +23,7 @@ func (sess *session) probe(ctx context.Context) error {
 		return nil // the follower reports parse errors
 	}
 	if p.ended {
-		return nil // ended playlists ignore directives
+		return nil // an ended playlist ignores the _HLS_ parameters that are tested below
 	}
 	futureSegment := p.last().number + 50
 	epoch := p.last().epoch().String()
@@ -48,7 +49,7 @@ func (sess *session) probe(ctx context.Context) error {
 		{"HEAD", u, 200},
 		{"OPTIONS", u, 204},
 	} {
-		res, err := sess.client.do(ctx, t.method, t.url, false)
+		res, err := sess.client.do(ctx, t.method, t.url, useGzip)
 		if err != nil {
 			return err
 		}
@@ -96,7 +97,8 @@ func (sess *session) probeRollOver(ctx context.Context, u string, p *playlist) e
 	}
 	s := &p.segments[n]
 	query := fmt.Sprintf("?_HLS_msn=%d&_HLS_part=999", s.number)
-	res, err := sess.client.get(ctx, u+query, false)
+	const useGzip = false
+	res, err := sess.client.get(ctx, u+query, useGzip)
 	if err != nil {
 		return err
 	}

@@ -68,7 +68,7 @@ func (c *checker) checkUnchanged(before, after *segment, _ *playlist) {
 		c.recordViolation(ruleChanged, segmentLabel(before), "was %v; now %v", before, after)
 	}
 	if len(after.parts) == 0 {
-		return // checkListedParts checks this
+		return // old segments lose their parts; checkListedParts checks when
 	}
 	hadAllParts := before.complete() && len(before.parts) > 0
 	if len(after.parts) < len(before.parts) || hadAllParts && len(after.parts) != len(before.parts) {

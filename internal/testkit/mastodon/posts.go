@@ -25,11 +25,11 @@ type Post struct {
 type state struct {
 	followed map[string]bool // actors that have accepted a follow
 	posts    map[string]*Post
-	deleted  map[string]bool // IDs of posts that can never return
-	timeline []string        // IDs of posts, oldest first
-	boosts   map[[2]string]bool
-	consents map[string]string // URLs of authorizations, by the ID of the quoting post or the collection
-	reports  []string          // IDs of the reported posts
+	deleted  map[string]bool    // IDs of posts that can never return
+	timeline []string           // IDs of posts, oldest first
+	boosts   map[[2]string]bool // by actor and post ID
+	consents map[string]string  // URLs of authorizations, by the ID of the quoting post or the collection
+	reports  []string           // IDs of the reported posts
 }
 
 func newState() state {
@@ -42,7 +42,8 @@ func newState() state {
 	}
 }
 
-// process applies an activity. For an Announce, fetched is its object.
+// process applies an activity. For an Announce, fetched is its object. user is the ID of the only local
+// account. The .rb files named below are the parts of Mastodon's source whose behavior is imitated.
 func (s *state) process(activity, fetched Object, user string) {
 	actor, object := activity.id("actor"), activity.Child("object")
 	switch activity.Text("type") {
@@ -71,7 +72,8 @@ func (s *state) accept(activity Object) {
 		s.followed[activity.id("actor")] = true
 		return
 	}
-	// Only the author of a quoted post can consent.
+	// Otherwise the actor consents to a quote or to a place in a collection. The request's instrument
+	// is the quoting post or the collection. Only the author of a quoted post can consent.
 	if quoted := s.posts[request.id("object")]; quoted == nil || quoted.Author == activity.id("actor") {
 		s.consents[request.id("instrument")] = activity.id("result")
 	}

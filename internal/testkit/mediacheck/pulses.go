@@ -73,8 +73,8 @@ func decodePulses(ctx context.Context, url string, kinds []string, audioTrack st
 		args = append(args, strings.Fields(options)...)
 		args = append(args, "-f", "tee", fmt.Sprintf("[f=%s]%s|[f=framecrc]%[2]s.txt", format, path))
 	}
-	// A cut is padded with frames whose timestamps differ by only one tick. The time base of 1/90000
-	// s keeps those timestamps distinct.
+	// Scale the video to one gray pixel, which is its mean brightness. Where media was cut, frames can be
+	// only 1/90000 s apart, so that time base keeps their timestamps distinct.
 	addOutputs("video",
 		"-map 0:v:0 -s 1x1 -sws_flags area -pix_fmt gray -fps_mode passthrough -enc_time_base 1:90000 -c:v rawvideo", "rawvideo")
 	addOutputs("audio", fmt.Sprintf("-map %s -ac 1 -ar %d -c:a pcm_s16le", audioTrack, pulseRate), "s16le")

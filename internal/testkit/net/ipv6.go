@@ -69,7 +69,7 @@ func (n *Network) sendIPv6(from *Host, p []byte, now time.Time) {
 		from.ipv6Flows[outgoing] = true
 		// A host behind a NAT has a firewall, which admits only the flows on which that host has sent.
 		if to.nat != nil && !to.ipv6Flows[incoming] {
-			n.refused++
+			n.natDrops++
 			return
 		}
 		n.schedule(from, to, p, departure)

@@ -27,8 +27,8 @@ type Network struct {
 	byAddr     map[[4]byte]*Host // by Host.ExternalAddr
 	directions map[[2]int]*direction
 	queue      queue
-	sequence   uint64
-	refused    int64
+	sequence   uint64 // of the latest packet; it orders packets that are due at the same time
+	natDrops   int64
 	closed     bool
 }
 
@@ -168,7 +168,7 @@ func (n *Network) Traffic(from, to *Host) Traffic {
 func (n *Network) NATDrops() int64 {
 	n.mu.Lock()
 	defer n.mu.Unlock()
-	return n.refused
+	return n.natDrops
 }
 
 // Rebind clears a host's NAT mappings, like a router restart, so that its external ports change.
@@ -260,7 +260,7 @@ func (n *Network) send(from *Host, p []byte, now time.Time) {
 	to := [4]byte(p[16:20])
 	multicast := netip.AddrFrom4(to).IsMulticast()
 	if from.nat != nil && (multicast || !from.nat.translateOut(p, now)) {
-		n.refused++
+		n.natDrops++
 		return
 	}
 	if multicast {
@@ -271,7 +271,7 @@ func (n *Network) send(from *Host, p []byte, now time.Time) {
 	switch {
 	case h == nil || h == from: // no other host has that address, so the packet is dropped
 	case h.nat != nil && !h.nat.translateIn(p, now):
-		n.refused++
+		n.natDrops++
 	default:
 		n.schedule(from, h, p, now)
 	}
@@ -280,7 +280,7 @@ func (n *Network) send(from *Host, p []byte, now time.Time) {
 // scheduleMulticast schedules p for every other host that is not behind a NAT. The caller must hold mu.
 func (n *Network) scheduleMulticast(from *Host, p []byte, now time.Time) {
 	for _, h := range n.hosts {
-		isSetUp := n.byAddr[h.ExternalAddr.As4()] == h // add enters a host there last
+		isSetUp := n.byAddr[h.ExternalAddr.As4()] == h // Network.add sets this once the host is open
 		if h != from && h.nat == nil && isSetUp {
 			n.schedule(from, h, p, now)
 		}

@@ -15,7 +15,7 @@ import (
 	"time"
 )
 
-// The only account. Its channels have the IDs 1 and 2 at first.
+// The only account. Code is its two-factor code. Its channels have the IDs 1 and 2 at first.
 const Username, Email, Password, Code = "organizer", "organizer@example.org", "remote-pass-phrase", "314159"
 
 // State is what a test may read and change through Server.Do.
@@ -37,11 +37,11 @@ type State struct {
 	// Fault, if set, chooses what happens to a request.
 	Fault func(*http.Request) Fault
 
-	Access, Refresh string             // clear them to let them expire
+	Access, Refresh string             // the OAuth tokens; clear them to let them expire
 	Uploads         map[string]*Upload // clear it to imitate a restart
 	Videos          []*Video           // oldest first
 	Playlists       []*Playlist
-	Begun, Created  int   // uploads
+	Begun, Created  int   // how many uploads were begun, and how many became a video
 	Received        int64 // bytes of chunks
 }
 
@@ -62,12 +62,12 @@ const (
 type Server struct {
 	mux http.ServeMux
 
-	mu          sync.Mutex
-	state       State
-	lastID      int
-	windowStart time.Time
-	requests    int
-	grants      []time.Time // when tokens were requested
+	mu            sync.Mutex
+	state         State
+	lastID        int
+	windowStart   time.Time
+	requests      int         // since windowStart, for the rate limit
+	tokenRequests []time.Time // when tokens were requested
 }
 
 type object = map[string]any
@@ -143,9 +143,9 @@ func (s *Server) faultOf(r *http.Request) Fault {
 		s.windowStart, s.requests = time.Now(), 0
 	}
 	s.requests++
-	s.grants = slices.DeleteFunc(s.grants, func(at time.Time) bool { return time.Since(at) > 5*time.Minute })
+	s.tokenRequests = slices.DeleteFunc(s.tokenRequests, func(at time.Time) bool { return time.Since(at) > 5*time.Minute })
 	switch {
-	case s.requests > 50 || len(s.grants) >= 15 && strings.HasSuffix(r.URL.Path, "/token"):
+	case s.requests > 50 || len(s.tokenRequests) >= 15 && strings.HasSuffix(r.URL.Path, "/token"):
 		return TooMany
 	case s.state.Fault != nil:
 		return s.state.Fault(r)
@@ -240,7 +240,7 @@ func problem(status int, code string) (int, any) {
 
 // grant issues OAuth tokens for a password or a refresh token.
 func (s *Server) grant(x *exchange) (int, any) {
-	s.grants = append(s.grants, time.Now())
+	s.tokenRequests = append(s.tokenRequests, time.Now())
 	x.rewind()
 	name := x.PostFormValue("username")
 	hasCredentials := (name == Username || name == Email) && x.PostFormValue("password") == Password

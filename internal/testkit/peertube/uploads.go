@@ -28,7 +28,7 @@ type Upload struct {
 // chunk describes one request of a resumable upload. end and checksum are the size and the CRC-32
 // that the upload has if the request's data is accepted.
 type chunk struct {
-	end      int64 // 0 for a query
+	end      int64 // 0 if the request only asks how much is stored
 	checksum uint32
 	mismatch bool // the data does not have the digest that the request names
 }
@@ -111,7 +111,7 @@ func (s *Server) openUpload(x *exchange, v *Video) (int, any) {
 func (s *Server) continueUpload(x *exchange) (int, any) {
 	u := s.state.Uploads[x.URL.Query().Get("upload_id")]
 	switch {
-	case u != nil && time.Since(u.finishedAt) < finishingTime:
+	case u != nil && time.Since(u.finishedAt) < finishingTime: // it has just been completed
 		x.header.Set("Retry-After", "300")
 		return problem(503, "")
 	case u == nil || !u.finishedAt.IsZero():
