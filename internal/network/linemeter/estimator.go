@@ -73,7 +73,8 @@ func (e *estimator) speed() float64 {
 // which viewers still count as witnesses, and adjusts the throttling.
 func (e *estimator) update(t *timeline, a audience, p Policy) {
 	now := t.now
-	isHarmed := e.weighHarm(a.harm(now), t.durations[t.index(0)])
+	elapsed := t.durations[t.index(0)] // the time that the latest sample covers
+	isHarmed := e.weighHarm(a.harm(now), elapsed)
 	// The line is also congested if a crowd of new viewers competes for it, without any witnesses.
 	e.isCongested = isHarmed || a.isCompeting(t, p.ViewerBitRate)
 
@@ -161,6 +162,7 @@ func (e *estimator) conclude(rate float64, affectsWitnesses bool, now time.Time)
 func (e *estimator) confirm(a audience, p Policy, now time.Time) {
 	e.confirmedAt = now
 	e.isRetesting = false
+	// The audience is in order of arrival, so its last viewer is the newest.
 	if len(a) > 0 && a[len(a)-1].arrivedAt.After(e.concludedAt) {
 		e.isTentative = false
 	}
@@ -177,12 +179,14 @@ func (e *estimator) isFullAgain(t *timeline, a audience) bool {
 	w := t.latest(queueSpan)
 	total := w.summarize(&e.total)
 	isSameSpeed := total.rate >= minMatch*e.lastSpeed && total.rate <= maxMatch*e.lastSpeed
-	// The line holds data back if two witnesses starve (one fewer than minStarved), or if data was
-	// waiting throughout the window. The second sign counts only until the speed expires, or while
-	// viewers share peer to peer: their mesh is too fragile to wait until viewers starve.
-	mayTest := e.speed() > 0 || slices.ContainsFunc(a, func(v *viewer) bool { return v.isSharing })
+	// A backlog is a sign of a full line only until the speed expires, or while viewers share media
+	// peer to peer. Such sharing is too fragile to wait for the other sign, starving witnesses.
+	backlogCounts := e.speed() > 0 || slices.ContainsFunc(a, func(v *viewer) bool { return v.isSharing })
 	wasAlwaysBacklogged := total.backlogged == 1 // data was waiting in 100% of the samples
-	holdsBack := mayTest && wasAlwaysBacklogged || len(a.starved()) >= minStarved-1
+	// A witness starves if it falls behind and receives less than its usual rate. A confirmation
+	// needs one such witness fewer than a new measurement.
+	witnessesStarve := len(a.starved()) >= minStarved-1
+	holdsBack := backlogCounts && wasAlwaysBacklogged || witnessesStarve
 	return isSameSpeed && holdsBack && a.sharesQueue(w)
 }
 

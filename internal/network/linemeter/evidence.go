@@ -39,8 +39,8 @@ const (
 // harm weighs the current state of the viewers. docs/design/limits.md has the rules as a table.
 func (a audience) harm(now time.Time) harm {
 	var (
-		witnesses, delayed, starvedInQueue int
-		hasWeakerSign                      bool
+		witnesses, delayed, delayedAndStarved int
+		hasWeakerSign                         bool
 	)
 	for _, v := range a {
 		if !v.isWitness() {
@@ -55,23 +55,23 @@ func (a audience) harm(now time.Time) harm {
 		}
 		delayed++
 		if v.isStarved() {
-			starvedInQueue++
+			delayedAndStarved++
 		} else if !v.isBehind() {
 			hasWeakerSign = true
 		}
 	}
 	// TCP shares a full queue unevenly, so only some of the witnesses in it may starve.
-	sharesQueue := 4*delayed >= 3*witnesses // at least three quarters are delayed
+	mostAreDelayed := 4*delayed >= 3*witnesses // at least three quarters
 	starved := a.starved()
 	switch {
 	case a.contradicts(starved):
 		return noHarm
-	case sharesQueue && starvedInQueue >= minStarved:
+	case mostAreDelayed && delayedAndStarved >= minStarved:
 		return clearHarm
-	case sharesQueue && starvedInQueue == minStarved-1 && hasWeakerSign:
+	case mostAreDelayed && delayedAndStarved == minStarved-1 && hasWeakerSign:
 		return likelyHarm
-	case delayed == witnesses && witnesses >= minStarved && starvedInQueue > 0 && hasWeakerSign:
-		return likelyHarm // BBR may let one connection bear the whole shortage
+	case delayed == witnesses && witnesses >= minStarved && delayedAndStarved > 0 && hasWeakerSign:
+		return likelyHarm // BBR congestion control may let one connection bear the whole shortage
 	case len(starved) >= minStarved && 3*len(starved) >= 2*witnesses:
 		return likelyHarm // two thirds of the witnesses starve, with or without a queue
 	}
@@ -88,23 +88,23 @@ func (a audience) starved() (starved audience) {
 }
 
 // contradicts reports whether so many viewers are doing well that a full line cannot be what
-// starves the victims. It is also true if there are no victims. A viewer with a much lower rate
-// than the victims proves nothing, because a router with fair queuing lets small flows pass even on
+// starves the given witnesses. It is also true if none starves. A viewer with a much lower rate than
+// the starved ones proves nothing, because a router with fair queuing lets small flows pass even on
 // a full line.
-func (a audience) contradicts(victims audience) bool {
-	var victimRate float64
-	for _, v := range victims {
-		victimRate += v.recent.rate / float64(len(victims))
+func (a audience) contradicts(starved audience) bool {
+	var meanStarvedRate float64
+	for _, v := range starved {
+		meanStarvedRate += v.recent.rate / float64(len(starved))
 	}
-	// Count the viewers who do well on at least 80% of the victims' mean rate. One such viewer for
-	// every three victims is too many.
+	// Count the viewers who do well on at least 80% of that mean rate. One such viewer for every
+	// three starved witnesses is too many.
 	undisturbed := 0
 	for _, v := range a {
-		if v.isUndisturbed() && v.recent.rate >= 0.8*victimRate {
+		if v.isUndisturbed() && v.recent.rate >= 0.8*meanStarvedRate {
 			undisturbed++
 		}
 	}
-	return 3*undisturbed >= len(victims)
+	return 3*undisturbed >= len(starved)
 }
 
 // sharesQueue reports whether at least three quarters of the witnesses that received data in w were

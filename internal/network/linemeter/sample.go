@@ -66,7 +66,7 @@ func (m *Meter) sample(now time.Time) int {
 	for key, v := range m.viewers {
 		v.update(&m.timeline)
 		bytes := v.history[m.timeline.index(0)].bytes
-		players := int64(max(v.busy, 1)) // each connection with media counts as one player
+		players := int64(max(v.mediaSockets, 1)) // each counts as one player
 		sustained += v.allowance.sustain(bytes, players*policy.ViewerBitRate, elapsed)
 		switch {
 		case len(v.sockets) == 0 && v.hasLeft(now):
@@ -105,8 +105,8 @@ func (m *Meter) takeInput(now time.Time) (Policy, []*socket) {
 }
 
 // observe adds a sample of each connection to its viewer's history, and forgets closed connections.
-// It returns the sum of the samples. The sum is marked as backlogged only if a connection for which
-// isTest is true has a backlog.
+// It returns the sum of the samples. The sum is marked as backlogged only by a backlog that is
+// evidence of a full line.
 func (m *Meter) observe(sockets []*socket, now time.Time) (total observation) {
 	for _, v := range m.viewers {
 		v.beginSample(&m.timeline)
@@ -129,13 +129,14 @@ func (m *Meter) observe(sockets []*socket, now time.Time) (total observation) {
 			m.viewers[key] = v
 		}
 		v.add(&m.timeline, s, o)
-		if o.backlogged && m.isTest(s, v) {
+		if o.backlogged && m.isBacklogEvidence(s, v) {
 			total.backlogged = true
 		}
 	}
 	return total
 }
 
+// applyFavors exempts the viewers from throttling that Favor has named since the last sample.
 func (m *Meter) applyFavors() {
 	m.mu.Lock()
 	defer m.mu.Unlock()
@@ -147,16 +148,17 @@ func (m *Meter) applyFavors() {
 	clear(m.favored)
 }
 
-// isTest reports whether a backlog on a connection is evidence that the line is full. It is not if
-// the Meter's own rate limit could have caused it. During a retest, pages and downloads count in
-// spite of their limit, which is then set above what the known speed leaves for them. The media of
-// witnesses (viewers who have played well) does not count, because the estimator looks at their
-// delay separately, as the effect of the other traffic.
-func (m *Meter) isTest(s *socket, v *viewer) bool {
+// isBacklogEvidence reports whether a backlog on a connection is evidence that the line is full. It
+// is not if the Meter's own rate limit could have caused it.
+func (m *Meter) isBacklogEvidence(s *socket, v *viewer) bool {
 	isUnlimited := s.maxRate == 0
 	if s.purpose == Bulk {
+		// To retest the speed, applyThrottle raises the limit of pages and downloads above what the
+		// line should carry. Their backlog then counts in spite of the limit.
 		return isUnlimited || m.estimator.isRetesting
 	}
+	// A witness is a viewer who has played well before. Its backlog does not count here, because
+	// estimator.isFullAgain examines the witnesses separately.
 	return isUnlimited && !v.isWitness()
 }
 

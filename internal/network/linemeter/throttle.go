@@ -14,10 +14,10 @@ import (
 // bit/s, and a bitRate parameter is the most that one viewer of the stream needs.
 
 const (
-	// The viewers who keep their rate may use freeShare of the line. Together with the throttled ones,
-	// they may use throttledShare.
-	freeShare      = 0.9
-	throttledShare = 0.95
+	// The viewers who keep their rate may use unthrottledShare of the line. Together with the throttled
+	// ones, they may use totalShare.
+	unthrottledShare = 0.9
+	totalShare       = 0.95
 	// catchUpShare is set aside while witnesses, the viewers who have played well before, receive
 	// media that is overdue.
 	catchUpShare = 0.2
@@ -84,13 +84,13 @@ func (a audience) surplus(speed, reserve float64, bitRate int64) (surplus audien
 	}
 	for i, v := range a.byPriority() {
 		need := v.need(bitRate)
-		share := freeShare
+		share := unthrottledShare
 		if !v.hasPlayed {
 			share -= reserve
 		}
 		// Each viewer after this one needs at least minThrottledRate.
-		later := float64(len(a)-i-1) * minThrottledRate
-		fits := len(surplus) == 0 && needed+need+later <= share*speed
+		neededByLater := float64(len(a)-i-1) * minThrottledRate
+		fits := len(surplus) == 0 && needed+need+neededByLater <= share*speed
 		if fits || i == 0 || v.isFavored || v.needsLittle(bitRate) {
 			needed += need
 		} else {
@@ -111,9 +111,9 @@ func (a audience) reserve() float64 {
 // throttle protects the earlier viewers of a full line. It slows the latest viewers down, so that
 // they use only what the earlier ones leave.
 type throttle struct {
-	viewers audience // in the order of their priority
-	since   time.Time
-	rest    float64 // what the other viewers leave, in bit/s
+	viewers audience  // in the order of their priority
+	since   time.Time // when a viewer was last added
+	rest    float64   // what the other viewers leave, in bit/s
 }
 
 // start throttles the viewers for whom the line has no room.
@@ -148,7 +148,7 @@ func (t *throttle) adjust(a audience, speed float64, bitRate int64, now time.Tim
 			needed += max(0, v.recent.rate-v.sharedRate)
 		}
 	}
-	t.rest = max(0, throttledShare*speed-needed)
+	t.rest = max(0, totalShare*speed-needed)
 	if a.reserve() > 0 {
 		t.rest = 0 // the viewers who are catching up get all that is left
 	}
@@ -168,11 +168,12 @@ func roundRate(bitRate float64) int64 {
 	return max(1, int64(bitRate/minThrottledRate)) * minThrottledRate
 }
 
-// releaseFirst lets one viewer try the line.
+// releaseFirst gives the first throttled viewer its full rate back, to test whether the line has room.
 func (t *throttle) releaseFirst() {
 	if len(t.viewers) > 0 {
 		t.viewers[0].isThrottled = false
-		// Its own trouble during the test must not count as evidence that the line is full.
+		// End its status as a witness, so that its own trouble during the test does not count as
+		// evidence that the line is full.
 		t.viewers[0].dismiss()
 		t.viewers = t.viewers[1:]
 	}

@@ -54,12 +54,12 @@ type viewer struct {
 	activeAt  time.Time // when it last had media
 
 	// These describe the latest sample.
-	sockets    []*socket
-	busy       int // sockets that carry media
-	isSharing  bool
-	hasOwnCopy bool    // a connection outside the mesh carries media, or has a backlog
-	sharedRate float64 // the part of its rate that is for the mesh, averaged over recentSpan
-	recent     summary // over recentSpan
+	sockets      []*socket
+	mediaSockets int     // how many of them are carrying media
+	isSharing    bool    // it has a connection for the mesh
+	hasOwnCopy   bool    // a connection outside the mesh carries media, or has a backlog
+	sharedRate   float64 // the part of its rate that is for the mesh, averaged over recentSpan
+	recent       summary // over recentSpan
 
 	// usualRate is the bit rate at which the viewer has played well, and which its own link therefore
 	// carries. It is 0 if there is none.
@@ -77,10 +77,12 @@ type viewer struct {
 	isThrottled bool
 }
 
+// beginSample clears what describes the latest sample. Here and below, t.index(0) is the position of
+// that sample in a history, and t.durations has the time that each sample covers.
 func (v *viewer) beginSample(t *timeline) {
 	v.history[t.index(0)] = observation{}
 	v.sockets = v.sockets[:0]
-	v.busy = 0
+	v.mediaSockets = 0
 	v.isSharing = false
 	v.hasOwnCopy = false
 	// sharedRate is a moving average. Let it decay here, before add includes the new bytes.
@@ -90,14 +92,14 @@ func (v *viewer) beginSample(t *timeline) {
 // add includes one of the viewer's connections in the current sample.
 func (v *viewer) add(t *timeline, s *socket, o observation) {
 	v.sockets = append(v.sockets, s)
-	if s.purpose == Bulk {
+	if s.purpose == Bulk { // a page or a download, not media
 		return
 	}
 	isBusy := s.isBusy(t.now)
 	if isBusy {
-		v.busy++
+		v.mediaSockets++
 	}
-	if s.purpose == Shared {
+	if s.purpose == Shared { // media for the mesh
 		v.isSharing = true
 		v.sharedRate += bitRate(o.bytes, recentSpan)
 	} else if isBusy {
@@ -174,7 +176,7 @@ func (v *viewer) updateUsualRate(t *timeline) {
 	isSteady := !v.arrivedAt.IsZero() && t.now.Sub(v.unsteadyAt) >= startSpan+w.duration
 	v.playsWell = isSteady && s.rate >= minMediaRate && s.backlogged <= maxWellBacklog && !v.isBehind()
 	switch {
-	case !v.playsWell || v.isThrottled:
+	case !v.playsWell || v.isThrottled: // the current rate says nothing about the usual one
 	case v.usualRate == 0:
 		v.usualRate = s.rate
 		v.usualDelay = s.meanDelay
@@ -199,7 +201,7 @@ func (v *viewer) updateLag(t *timeline) {
 	if v.recent.backlogged < 0.5 && !v.history[t.index(0)].backlogged {
 		// No data is waiting, so a low rate means that there is less to send, not that the viewer
 		// lags.
-		v.lag = 0 // the stream itself has slowed down
+		v.lag = 0
 	}
 }
 

@@ -84,7 +84,7 @@ func (a *localCA) wantedNames() (altNames, error) {
 	}
 	for _, addr := range addrs {
 		p, err := netip.ParsePrefix(addr.String())
-		if err == nil && slices.ContainsFunc(localNetworks, func(n netip.Prefix) bool { return n.Contains(p.Addr().Unmap()) }) {
+		if err == nil && slices.ContainsFunc(localNetworks, func(local netip.Prefix) bool { return local.Contains(p.Addr().Unmap()) }) {
 			n.addIP(p.Addr())
 		}
 	}

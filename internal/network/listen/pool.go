@@ -78,7 +78,7 @@ func (p *pool) add(c *conn, from net.Addr) (victim *conn, ok bool) {
 	}
 	c.owner, c.element, c.lastActive = owner, owner.conns.PushBack(c), time.Now()
 	p.openCount++
-	p.countIdle(owner, 1)
+	p.countIdle(owner, 1) // a new connection is idle until its first request
 	return victim, true
 }
 
@@ -88,8 +88,9 @@ func (p *pool) reserveAdmits(owner *client) bool {
 	return p.openCount < p.limit+p.limit/reserveDivisor && (owner == nil || owner.conns.Len() < lightClientConns)
 }
 
-// canEvict reports whether one of the client's idle connections may be evicted. If the client has
-// few idle connections, each is spared for requestGrace, because a request may be about to arrive.
+// canEvict reports whether one of the client's idle connections may be evicted. If the client has at
+// most lightClientConns of them, each is spared for requestGrace, because a request may be about to
+// arrive.
 func (cl *client) canEvict() bool {
 	return cl.idleCount > lightClientConns || cl.idleCount > 0 && time.Since(cl.longestIdle().lastActive) >= requestGrace
 }

@@ -156,8 +156,8 @@ func canMergeSwarms(stream string, current, best Route, swarmRank map[string]int
 }
 
 // swarmOrder numbers the nodes whose swarms have room, with the highest number for the largest
-// swarm. Ties are broken by hashing, so that all nodes agree even before any node has reported a
-// viewer.
+// swarm. The other nodes are left out, and so rank 0. Ties are broken by hashing, so that all nodes
+// agree even before any node has reported a viewer.
 func swarmOrder(stream string, routes []Route, freeSlots map[string]int) map[string]int {
 	if stream == "" {
 		return nil

@@ -34,8 +34,8 @@ func (b *Board) Delivery(video string, local Delivery) Delivery {
 // fields returns pointers to the counts that are encoded under the given field number of a
 // SoftState. The counts are split between several fields, because older releases
 // expect a fixed number of counts in each entry of fieldDelivery.
-func (d *Delivery) fields(field uint64) []*int {
-	switch field {
+func (d *Delivery) fields(fieldNumber uint64) []*int {
+	switch fieldNumber {
 	case fieldFreezing:
 		return []*int{&d.Freezing}
 	case fieldPlayers:
@@ -46,32 +46,34 @@ func (d *Delivery) fields(field uint64) []*int {
 
 // deliveries encodes the streams' Delivery counts as one field. It omits the entries that do not
 // fit in the available bytes.
-func (e *encoder) deliveries(field uint64, all []HeldStream, availableBytes int) {
+func (e *encoder) deliveries(fieldNumber uint64, all []HeldStream, availableBytes int) {
 	// In bytes: the field's number and length, and a stream's index with up to five counts.
 	const header, maxEntry = 3, 2 + 5*binary.MaxVarintLen32
-	e.field = e.field[:0]
+	e.field = e.field[:0] // the buffer for the field's value
 	for i := range all {
-		fields := all[i].Delivery.fields(field)
-		if slices.ContainsFunc(fields, func(n *int) bool { return *n != 0 }) && header+len(e.field)+maxEntry <= availableBytes {
+		counts := all[i].Delivery.fields(fieldNumber)
+		hasCounts := slices.ContainsFunc(counts, func(n *int) bool { return *n != 0 })
+		fits := header+len(e.field)+maxEntry <= availableBytes
+		if hasCounts && fits {
 			e.field = binary.AppendUvarint(e.field, uint64(i))
-			for _, n := range fields {
+			for _, n := range counts {
 				e.field = binary.AppendUvarint(e.field, clamp(float64(*n), math.MaxInt32))
 			}
 		}
 	}
 	if len(e.field) > 0 {
-		e.bytes(field, e.field)
+		e.bytes(fieldNumber, e.field)
 	}
 }
 
 // deliveries decodes a field written by encoder.deliveries into the streams' Delivery counts.
-func (d *decoder) deliveries(field uint64, all []HeldStream) {
+func (d *decoder) deliveries(fieldNumber uint64, all []HeldStream) {
 	next := func() int { return int(d.number(math.MaxInt32)) }
 	for len(d.rest) > 0 && !d.failed {
-		i := next()
+		i := next() // the stream's index in all
 		d.failed = d.failed || i >= len(all)
 		if !d.failed {
-			for _, n := range all[i].Delivery.fields(field) {
+			for _, n := range all[i].Delivery.fields(fieldNumber) {
 				*n = next()
 			}
 		}

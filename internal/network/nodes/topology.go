@@ -110,7 +110,7 @@ func behindNAT(announced []string, sourceAddr string, ownAddrs []string) bool {
 	source := remote.Addr().Unmap().WithZone("")
 	// The peer's address is translated if its packets come from an address that it has not
 	// announced.
-	private, translated := false, true
+	hasPrivateIPv4, translated := false, true
 	for _, text := range announced {
 		a, err := netip.ParseAddrPort(text)
 		if err != nil {
@@ -120,17 +120,17 @@ func behindNAT(announced []string, sourceAddr string, ownAddrs []string) bool {
 		if addr.Is4() && scopeOf(addr) != localScope {
 			return false
 		}
-		private = private || addr.Is4() // a public IPv4 address has returned above
+		hasPrivateIPv4 = hasPrivateIPv4 || addr.Is4() // a public IPv4 address has returned above
 		translated = translated && addr != source
 	}
 	if source.Is4() {
 		// Packets from a loopback address come from this machine, so they have passed no router.
-		return private && translated && !source.IsLoopback()
+		return hasPrivateIPv4 && translated && !source.IsLoopback()
 	}
 	// IPv6 addresses are not translated. A peer with private IPv4 addresses is still behind its
 	// router's firewall, unless this node shares its IPv6 subnet.
 	subnet := netip.PrefixFrom(source, 64)
-	return private && scopeOf(source) == publicScope && !slices.ContainsFunc(ownAddrs, func(text string) bool {
+	return hasPrivateIPv4 && scopeOf(source) == publicScope && !slices.ContainsFunc(ownAddrs, func(text string) bool {
 		a, _ := netip.ParseAddrPort(text)
 		return subnet.Contains(a.Addr())
 	})

@@ -35,14 +35,14 @@ type Mapping struct {
 	Err      error
 }
 
-// router is one of the protocols.
+// router is a client that talks to the router with either NAT-PMP or UPnP.
 type router interface {
 	// add requests or renews a mapping. The router may grant another external port.
 	add(ctx context.Context, internal, external uint16) (netip.AddrPort, error)
 	remove(ctx context.Context, internal, external uint16)
 }
 
-// protocol describes the kind of mapping.
+// protocol describes the mapping to request, whether with NAT-PMP or with UPnP.
 type protocol struct {
 	network     string // "udp" or "tcp"
 	description string // shown by the router
@@ -60,12 +60,12 @@ func RunTCP(ctx context.Context, internal, external uint16, report func(Mapping)
 	run(ctx, protocol{network: "tcp", description: "Shoal", exact: true}, internal, external, report)
 }
 
-// run keeps the router's port "external" forwarded to this machine's port "port" until ctx ends. If
+// run keeps the router's external port forwarded to this machine's internal port until ctx ends. If
 // the router grants another external port, renewals and the final removal use that one.
-func run(ctx context.Context, p protocol, port, external uint16, report func(Mapping)) {
-	var granter router // the protocol that last granted the port, or nil
+func run(ctx context.Context, p protocol, internal, external uint16, report func(Mapping)) {
+	var granter router // the client that last got the port, or nil
 	for backoff := (retry.Backoff{Min: minRetryDelay, Max: renewInterval}); ctx.Err() == nil; {
-		r, m := request(ctx, p, granter, port, external)
+		r, m := request(ctx, p, granter, internal, external)
 		delay := backoff.Next()
 		if m.Err == nil {
 			granter, external, delay = r, m.External.Port(), renewInterval
@@ -77,11 +77,11 @@ func run(ctx context.Context, p protocol, port, external uint16, report func(Map
 		_ = retry.Sleep(ctx, delay)
 	}
 	if granter != nil {
-		granter.remove(context.WithoutCancel(ctx), port, external)
+		granter.remove(context.WithoutCancel(ctx), internal, external)
 	}
 }
 
-// request asks the default gateway for a mapping, and returns the protocol client that got it. It
+// request asks the default gateway for a mapping, and returns the client that got it. It
 // first tries last, the client that succeeded before, unless that is nil. It then tries NAT-PMP and
 // UPnP with new clients.
 func request(ctx context.Context, p protocol, last router, internal, external uint16) (router, Mapping) {

@@ -76,6 +76,17 @@ func DialTarget(ctx context.Context, target Target, opt Options) (*Client, error
 	return c, nil
 }
 
+// The transaction IDs of the client's commands. A reply repeats the ID of its command.
+const (
+	txConnect       = 1
+	txReleaseStream = 2
+	txFCPublish     = 3
+	txCreateStream  = 4
+	txPublish       = 5
+	txFCUnpublish   = 6
+	txDeleteStream  = 7
+)
+
 // open performs the handshake and the commands up to publish.
 func (c *Client) open() error {
 	if err := c.handshake(); err != nil {
@@ -90,9 +101,8 @@ func (c *Client) open() error {
 	if c.opt.TLS {
 		scheme = "rtmps://"
 	}
-	// The commands have the transaction IDs 1 to 5, which the replies repeat. All but publish go on
-	// message stream 0.
-	err := c.command(0, "connect", 1, amf0.Object{
+	const controlStream = 0 // the message stream for all commands but publish
+	err := c.command(controlStream, "connect", txConnect, amf0.Object{
 		{Name: "app", Value: c.target.App},
 		{Name: "type", Value: "nonprivate"},
 		{Name: "flashVer", Value: c.opt.FlashVer},
@@ -101,17 +111,17 @@ func (c *Client) open() error {
 	if err != nil {
 		return err
 	}
-	if _, err := c.awaitResult("connect", 1); err != nil {
+	if _, err := c.awaitResult("connect", txConnect); err != nil {
 		return err
 	}
 	err = errors.Join(
-		c.command(0, "releaseStream", 2, nil, c.target.Key),
-		c.command(0, "FCPublish", 3, nil, c.target.Key),
-		c.command(0, "createStream", 4, nil))
+		c.command(controlStream, "releaseStream", txReleaseStream, nil, c.target.Key),
+		c.command(controlStream, "FCPublish", txFCPublish, nil, c.target.Key),
+		c.command(controlStream, "createStream", txCreateStream, nil))
 	if err != nil {
 		return err
 	}
-	values, err := c.awaitResult("createStream", 4)
+	values, err := c.awaitResult("createStream", txCreateStream)
 	if err != nil {
 		return err
 	}
@@ -120,7 +130,7 @@ func (c *Client) open() error {
 		return fmt.Errorf("%w: createStream returned no stream ID", ErrProtocol)
 	}
 	c.stream = uint32(id)
-	if err := c.command(c.stream, "publish", 5, nil, c.target.Key, "live"); err != nil {
+	if err := c.command(c.stream, "publish", txPublish, nil, c.target.Key, "live"); err != nil {
 		return err
 	}
 	return c.awaitPublishStart()
@@ -148,7 +158,7 @@ func (c *Client) handshake() error {
 	if _, err := c.conn.Write(reply[1:]); err != nil {
 		return err
 	}
-	return c.in.read(reply[1:])
+	return c.in.read(reply[1:]) // S2, which is not checked
 }
 
 func (c *Client) command(stream uint32, name string, transaction float64, args ...any) error {
@@ -179,7 +189,7 @@ func (c *Client) awaitPublishStart() error {
 		if err != nil {
 			return fmt.Errorf("publish: %w", err)
 		}
-		if name == "_error" && id == 5 { // the transaction ID that open gives publish
+		if name == "_error" && id == txPublish {
 			return refusal("publish", values)
 		}
 		if name != "onStatus" {
@@ -336,8 +346,9 @@ func (c *Client) Close() error {
 	var err error
 	c.closeOnce.Do(func() {
 		_ = c.conn.SetWriteDeadline(time.Now().Add(closeTimeout))
-		// The transaction IDs 6 and 7 follow those that open has used.
-		err = errors.Join(c.sendClosing("FCUnpublish", 6, nil, c.target.Key), c.sendClosing("deleteStream", 7, nil, float64(c.stream)))
+		err = errors.Join(
+			c.sendClosing("FCUnpublish", txFCUnpublish, nil, c.target.Key),
+			c.sendClosing("deleteStream", txDeleteStream, nil, float64(c.stream)))
 		if halfCloser, ok := c.conn.(netconn.HalfCloser); ok && err == nil {
 			err = halfCloser.CloseWrite()
 		}

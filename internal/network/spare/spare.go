@@ -61,15 +61,15 @@ func (m *monitor) run(ctx context.Context) {
 	for range retry.Poll(ctx, checkInterval) {
 		addresses, connected := m.Servers()
 		table := m.routes()
-		preferred := m.lineToPrefer(ctx, table, addresses, connected)
-		if preferred.route != table.preferred {
-			m.prefer(ctx, preferred)
+		wanted := m.lineToPrefer(ctx, table, addresses, connected)
+		if wanted.route != table.preferred {
+			m.prefer(ctx, wanted)
 		}
 	}
 }
 
-// lineToPrefer reports the active line and chooses the one to use. It returns the zero line if the
-// routes' own order is to apply.
+// lineToPrefer chooses the line to use. It returns the zero line if no line is to be preferred, so
+// that the kernel uses the best one. It also passes the active line to report.
 func (m *monitor) lineToPrefer(ctx context.Context, table routes, addresses []string, connected bool) line {
 	if len(addresses) == 0 {
 		m.report(line{}) // without a public server, no line counts as a spare

@@ -52,7 +52,7 @@ type Flow struct {
 	history      []delivery    // covers historySpan, oldest first
 	catchingUp   bool          // the latest chunk came from a backlog
 	mediaAt      time.Time     // when the latest chunk was sent
-	leastLag     time.Duration // since the pacer last looked; 0 if nothing was acknowledged
+	leastLag     time.Duration // the least lag since line.adjustPace reset it; 0 if nothing was acknowledged
 	trend        trend
 	excusedUntil time.Time
 }
@@ -155,7 +155,8 @@ func (f *Flow) settle(now time.Time) {
 		f.leastLag = min(lag, cmp.Or(f.leastLag, lag))
 		f.line.rtt.add(now.Sub(newestChunk.sentAt), now)
 		// Judge the line only by the lag beyond the allowed slack and the unavoidable round trip.
-		f.line.review(f, lag-f.Slack-f.line.rtt.least(), now)
+		excessLag := lag - f.Slack - f.line.rtt.least()
+		f.line.review(f, excessLag, now)
 	}
 }
 

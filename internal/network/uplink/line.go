@@ -48,12 +48,12 @@ type line struct {
 	pacer    pacer
 }
 
-// trend is the start of a measurement of a flow that is behind.
+// trend tracks a flow that is behind, to find out whether its lag grows.
 type trend struct {
-	since   time.Time // zero while the flow keeps up
-	lag     time.Duration
-	ackedAt time.Time
-	outages int
+	since   time.Time     // when this measurement began; zero while the flow keeps up
+	lag     time.Duration // the flow's lag at that time
+	ackedAt time.Time     // the latest acknowledgement
+	outages int           // how often a pause has restarted the measurement
 }
 
 // review withholds video if a flow's latest lag shows that the line is too slow.

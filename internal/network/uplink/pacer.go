@@ -40,8 +40,8 @@ type pacer struct {
 	used       float64   // bytes since adjustedAt
 	freeAt     time.Time // when the reserved bytes will have been sent
 	repairedAt time.Time // the same, for repairs only
-	credit     int
-	creditedAt time.Time
+	credit     int       // what is left of startCredit
+	creditedAt time.Time // when the credit was granted
 }
 
 // reserve returns how many of a transfer's next bytes may be written, and after what time.
@@ -99,13 +99,16 @@ func (l *line) adjustPace(now time.Time) {
 	if elapsed < adjustInterval {
 		return
 	}
+	// delay is how long live media waits in queues on the worst flow. A flow's leastLag is the
+	// shortest time from a chunk's arrival on this node to its acknowledgement.
 	var delay time.Duration
 	for _, f := range l.flows {
-		// A flow without an acknowledgement since the last adjustment is judged by its backlog.
+		// A flow without an acknowledgement since the last adjustment is judged by its backlog, the
+		// age of its oldest unacknowledged media.
 		delay = max(delay, cmp.Or(f.leastLag, f.backlog(now))-l.rtt.least())
 		f.leastLag = 0
 	}
-	used := p.used / elapsed.Seconds()
+	usedRate := p.used / elapsed.Seconds()
 	switch {
 	case l.rtt.since.IsZero(): // nothing has been acknowledged yet
 		p.rate = startPace
@@ -118,11 +121,11 @@ func (l *line) adjustPace(now time.Time) {
 		p.rate, p.gain = startPace, maxGain
 	// The next two cases slow down from the rate in use, which may be far below p.rate. A use below
 	// startPace counts as startPace.
-	case delay > behindLag:
-		p.rate, p.gain = 0.5*min(p.rate, max(used, startPace)), 1
+	case delay > behindLag: // live media is falling behind
+		p.rate, p.gain = 0.5*min(p.rate, max(usedRate, startPace)), 1
 	case delay > maxQueueDelay:
-		p.rate, p.gain = 0.8*min(p.rate, max(used, startPace)), 1
-	case used > p.rate/2:
+		p.rate, p.gain = 0.8*min(p.rate, max(usedRate, startPace)), 1
+	case usedRate > p.rate/2:
 		p.speedUp(maxGain)
 	}
 	p.rate, p.used, p.adjustedAt = max(minPace, min(p.rate, maxPace)), 0, now

@@ -22,7 +22,8 @@ const (
 	// httpsPort is the only port that strict firewalls let through. See Endpoint.ServeTCP.
 	httpsPort = 443
 	// The added candidates have lower priorities than the machine's own addresses, so that clients
-	// on the local network bypass the router.
+	// on the local network bypass the router. The top byte is the type preference, and 255 stands
+	// for component 1 (RFC 8445, section 5.1.2.1).
 	udpPriority, tcpPriority, httpsPriority = 110<<24 | 255, 80<<24 | 255, 70<<24 | 255
 )
 
