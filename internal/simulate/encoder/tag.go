@@ -72,6 +72,7 @@ func (t Tag) IsFrame() bool {
 
 // IsKeyframe reports whether the tag carries a video keyframe.
 func (t Tag) IsKeyframe() bool {
+	// The frame type is the high nibble of the first byte, without the exHeader bit.
 	return t.Type == Video && t.IsFrame() && t.Data[0]>>4&^exHeader == frameKey
 }
 

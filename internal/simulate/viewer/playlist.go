@@ -13,7 +13,7 @@ type part struct {
 	number      int    // index within the segment, or wholeSegment
 	uri         string
 	duration    time.Duration
-	independent bool
+	independent bool // it can be decoded without earlier parts
 }
 
 // wholeSegment is the part number of a complete segment.
@@ -53,9 +53,10 @@ func (p *playlist) length() (sum time.Duration) {
 // parse parses a media playlist. It skips unknown tags and does not validate. To save allocations,
 // it overwrites reuse with the new parts.
 func parse(text string, reuse []part) playlist {
+	// While parsing, p.nextSegment is the number of the segment whose lines are being read.
 	p := playlist{parts: reuse[:0]}
-	var duration time.Duration
-	var partCount int // of the current segment
+	var duration time.Duration // of the current segment
+	var partCount int          // of the current segment
 	for text != "" {
 		var line string
 		line, text, _ = strings.Cut(text, "\n")

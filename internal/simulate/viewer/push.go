@@ -52,7 +52,7 @@ type Push struct {
 	Dial func(ctx context.Context, network, address string) (net.Conn, error)
 
 	mu           sync.Mutex
-	catalog      []byte
+	catalog      []byte        // all data so far, until the catalog in it is complete
 	catalogReady chan []byte   // receives the complete catalog; nil afterwards
 	live         chan struct{} // signals that the pushed state is live
 	lastDataAt   time.Time     // when data last arrived
@@ -91,17 +91,17 @@ func (p *Push) Run(ctx context.Context) error {
 // returns early if a request fails. Each message is shorter than 64 bytes, so its length fits in a
 // one-byte varint.
 func (p *Push) subscribe(ctx context.Context, send sendFunc, catalog <-chan []byte) error {
-	// track subscribes to a track. The message is the stream type 2 (subscribe) and the length of
-	// the body. The body holds the subscription ID, the broadcast "live.hang", the track name and
-	// the options, including the backlog.
-	track := func(id int, name string) error {
+	// A subscription is the stream type 2 and the length of the body. The body holds the subscription
+	// ID, the broadcast "live.hang", the track name and the options, including the backlog. Each
+	// name follows a byte with its length, and %c writes such a number as one byte.
+	subscribeTo := func(id int, name string) error {
 		backlog := quicvarint.Append(nil, uint64(p.Backlog.Milliseconds()))
 		body := fmt.Sprintf("%c\x09live.hang%c%s\x00\x01%s\x00\x00", id, len(name), name, backlog)
 		return send(fmt.Appendf(nil, "\x02%c%s", len(body), body), false)
 	}
-	// The subscription IDs only need to differ: 0 is the catalog, 1 and 2 are the media tracks that
-	// it lists, and 3 is the stream's state.
-	if err := track(3, "state.json"); err != nil {
+	// The subscription IDs only need to differ. The catalog lists up to two media tracks.
+	const catalogID, firstMediaID, stateID = 0, 1, 3
+	if err := subscribeTo(stateID, "state.json"); err != nil {
 		return err
 	}
 	if p.Wait {
@@ -111,12 +111,12 @@ func (p *Push) subscribe(ctx context.Context, send sendFunc, catalog <-chan []by
 			return ctx.Err()
 		}
 	}
-	err := track(0, "catalog.json")
+	err := subscribeTo(catalogID, "catalog.json")
 	for err == nil {
 		select {
 		case text := <-catalog:
 			for i, match := range mainTrack.FindAllSubmatch(text, -1) {
-				err = errors.Join(err, track(1+i, string(match[1])))
+				err = errors.Join(err, subscribeTo(firstMediaID+i, string(match[1])))
 			}
 			// This request for track information (stream type 6) imitates how the player measures
 			// the round-trip time. The player does so at the start, and later only during an

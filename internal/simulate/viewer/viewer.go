@@ -161,7 +161,8 @@ func (v *Viewer) join() (playlist, error) {
 	for _, q := range p.startingParts() {
 		// These parts were published before the viewer joined, so they do not count toward the
 		// latency.
-		if err := v.fetchPart(q, false); err != nil {
+		const isNew = false
+		if err := v.fetchPart(q, isNew); err != nil {
 			return p, err
 		}
 	}
@@ -224,7 +225,8 @@ func (v *Viewer) catchUp(p playlist) error {
 		}
 	}
 	for _, q := range p.parts[i:] {
-		if err := v.fetchPart(q, true); err != nil {
+		const isNew = true
+		if err := v.fetchPart(q, isNew); err != nil {
 			return err
 		}
 	}
@@ -244,8 +246,8 @@ func (v *Viewer) fetchInit(p playlist) error {
 	return nil
 }
 
-// fetchPart downloads a part and updates the statistics. The boolean argument is true for a newly
-// published part. Only the frames of such parts count toward the latency statistics.
+// fetchPart downloads a part and updates the statistics. isNew is true for a part that was
+// published after the viewer joined. Only the frames of such parts count toward the latency.
 func (v *Viewer) fetchPart(pt part, isNew bool) error {
 	if err := v.fetch(pt.uri); err != nil {
 		return err
@@ -299,9 +301,10 @@ func (v *Viewer) fetchPlaylist(target string) (string, error) {
 	if res.Status != 200 {
 		return "", fmt.Errorf("fetch a playlist: %w: %d", errStatus, res.Status)
 	}
-	v.counts.recordRequest(res.Bytes, true, time.Since(start))
+	const isPlaylist = true
+	v.counts.recordRequest(res.Bytes, isPlaylist, time.Since(start))
 	if v.opt.OnBody != nil && v.counts.enabled.Load() {
-		v.opt.OnBody(true, v.playlistBuf)
+		v.opt.OnBody(isPlaylist, v.playlistBuf)
 	}
 	return string(v.playlistBuf), nil
 }
@@ -324,9 +327,10 @@ func (v *Viewer) fetch(uri string) error {
 	if res.Status != 200 {
 		return fmt.Errorf("fetch media: %w: %d", errStatus, res.Status)
 	}
-	v.counts.recordRequest(res.Bytes, false, time.Since(start))
+	const isPlaylist = false
+	v.counts.recordRequest(res.Bytes, isPlaylist, time.Since(start))
 	if v.opt.OnBody != nil && v.counts.enabled.Load() {
-		v.opt.OnBody(false, v.body)
+		v.opt.OnBody(isPlaylist, v.body)
 	}
 	return nil
 }
