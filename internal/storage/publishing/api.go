@@ -152,7 +152,7 @@ func (q *Queue) changeCopies(c *api.Call, _ *api.None, in *copiesRequest) (none 
 	}
 	var videos []catalog.Video
 	for _, ref := range in.Videos {
-		v, err := q.subject(c, d, ref)
+		v, err := q.videoOrPlaceholder(c, d, ref)
 		if err != nil {
 			return none, err
 		}
@@ -181,10 +181,10 @@ func (s *Store) request(ctx context.Context, d *destination, in *copiesRequest, 
 	return s.updateDestination(ctx, d.ID, func(d *destination) { d.Revision++ })
 }
 
-// subject returns the caller's video that ref names. If that video is gone or now belongs to
-// another user, but the destination still has a record of it, subject returns a placeholder without
+// videoOrPlaceholder returns the caller's video that ref names. If that video is gone or now belongs
+// to another user, but the destination still has a record of it, the result is a placeholder without
 // recordings. The user can then remove the copy, but cannot publish it again.
-func (q *Queue) subject(c *api.Call, d *destination, ref string) (catalog.Video, error) {
+func (q *Queue) videoOrPlaceholder(c *api.Call, d *destination, ref string) (catalog.Video, error) {
 	v, err := q.ownVideo(c, ref)
 	it, itemErr := q.Store.item(c.Context(), d.ID, ref)
 	if err != nil && itemErr == nil && it.uuid == ref {
@@ -223,16 +223,17 @@ func (in *copiesRequest) check(videos []catalog.Video) error {
 // copy until the new one works.
 func (in *copiesRequest) apply(c *videoCopy, v *catalog.Video, kind string, keepOld bool) {
 	c.Name = v.Name
-	c.Chosen = v.Privacy
+	c.Chosen = v.Privacy // a nonzero privacy marks the video as chosen by the user
 	c.Excluded = in.Action == "remove"
 	c.SkipBoards = in.SkipBoards
+	isRefusedUpload := c.Refusal != "" && c.hasUpload() // hasUpload means an unfinished one
 	switch {
 	case in.Action == "replace":
 		c.replace(keepOld)
-	case in.Action == "remove", c.Refusal != "" && c.hasUpload():
+	case in.Action == "remove", isRefusedUpload:
 		// Delete what the server has. A refused upload is deleted too, so that it can start anew.
 		c.Discard = c.hasBegun()
-	case c.Ref.ID != "" && kind == kindWebDAV: // sending its details again checks that it exists
+	case c.Ref.ID != "" && kind == kindWebDAV: // send the texts again, which checks that the copy exists
 		c.Retry, c.Details = true, ""
 	case c.Ref.ID != "": // the queue asks the server again whether it plays
 		c.Retry, c.Playable = true, false

@@ -43,7 +43,8 @@ func (q *Queue) connect(c *api.Call, _ *api.None, in *connectRequest) (reply con
 	if err != nil {
 		return reply, err
 	}
-	// Check before logging in, which leaves a token or a folder on the other server.
+	// The table exists once all nodes support publishing. Check that before logging in, which leaves
+	// a token or a folder on the other server.
 	if err := state.RequireTable(c.Context(), q.Store.reader, copyTable); err != nil {
 		return reply, err
 	}
@@ -55,8 +56,8 @@ func (q *Queue) connect(c *api.Call, _ *api.None, in *connectRequest) (reply con
 		return reply, connectError(err)
 	}
 	d.ID = digest(d.User, d.Kind, d.URL, d.Username)
-	// Logging in to a deleted user's account whose login has expired renews that destination
-	// instead of adding one. The queue needs the login to delete its copies.
+	// An orphaned destination comes from a deleted user. If its login has expired, logging in to the
+	// same account renews it instead of adding one. The queue needs the login to delete its copies.
 	for _, other := range existing {
 		isSameAccount := other.Kind == d.Kind && other.URL == d.URL && other.Username == d.Username
 		if isSameAccount && other.Orphaned && other.Expired {
@@ -193,6 +194,7 @@ func (d *destination) startLeaving() {
 	d.Revision++
 	d.Leaving, d.Automatic = true, nil
 	for i := range d.Lives {
+		// Turn the remote live stream off, and mark it as not prepared.
 		d.Lives[i].Chosen, d.Lives[i].Details = 0, ""
 	}
 }

@@ -81,7 +81,7 @@ func (q *Queue) getStatus(c *api.Call, query *statusQuery, _ *api.None) (Status,
 			if next.publishes() && q.awaitsReview(c.Context(), d) {
 				a = activity{Reason: grants.WaitReason}
 			}
-			if next != stepForget {
+			if next != stepForget { // omit a record that is about to be deleted
 				s.Videos = append(s.Videos, it.status(a))
 			}
 		}
@@ -144,10 +144,11 @@ func (it *item) status(a activity) CopyStatus {
 	} else if s.Private && it.Hidden.ID != "" {
 		s.URL = it.Hidden.URL
 	}
-	if it.nextStep() == stepRetrieve {
+	if it.nextStep() == stepRetrieve { // the copy may be the only one, and is downloaded before its removal
 		a.Reason = cmp.Or(a.Reason, reasonOnlyCopy)
 	}
-	if it.isFreed() && a.Reason == remote.ProcessingFailed { // there is nothing to upload again
+	// If a storage limit has deleted ("freed") the local video, there is nothing to upload again.
+	if it.isFreed() && a.Reason == remote.ProcessingFailed {
 		a = activity{Reason: reasonFreed, Detail: "The server could not process the video."}
 	}
 	if it.nextStep() != stepNone {

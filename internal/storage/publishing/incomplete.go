@@ -46,10 +46,11 @@ type extent struct {
 
 // isShort reports whether the video shows something after the end of the copy.
 func (it *item) isShort() bool {
-	sent, shown := it.Extent.Length, it.source.excerpt
-	// sent is 0 in a record of Shoal 0.6.0, and the lengths of different recordings cannot be compared.
-	hasGrown := sent != 0 && shown.Session == it.Excerpt.Session && it.source.length > sent+minGrowth
-	showsGrowth := shown.End == 0 || shown.End > sent // no trim hides the new end
+	lengthAtUpload := it.Extent.Length // 0 in a record of Shoal 0.6.0
+	shown := it.source.excerpt         // the part of the recording that the video shows now
+	isSameRecording := shown.Session == it.Excerpt.Session
+	hasGrown := lengthAtUpload != 0 && isSameRecording && it.source.length > lengthAtUpload+minGrowth
+	showsGrowth := shown.End == 0 || shown.End > lengthAtUpload // no trim hides the new end
 	return it.Extent.Short || hasGrown && showsGrowth
 }
 
@@ -60,7 +61,8 @@ func (it *item) staysPublished() bool { return it.isShort() && it.Playable && !i
 // needsNotice reports whether the copy's description must say that it is incomplete.
 func (it *item) needsNotice() bool { return it.source.partial || it.Extent.Partial || it.isShort() }
 
-// hasUnrecordedGap reports whether the replay has been marked since the upload, or marked again.
+// hasUnrecordedGap reports whether the replay is marked as partial, but the copy's record does not
+// say so yet: it is not Partial, or it says that the mark was cleared.
 func (it *item) hasUnrecordedGap() bool {
 	return it.source.partial && (!it.Extent.Partial || !it.Extent.UnmarkedAt.IsZero())
 }
@@ -69,7 +71,9 @@ func (it *item) hasUnrecordedGap() bool {
 func (q *Queue) recordGap(ctx context.Context, it *item) error {
 	return q.save(ctx, it, func(c *videoCopy) {
 		c.Extent.Partial, c.Extent.UnmarkedAt = true, time.Time{}
-		if c.Media == it.source.media { // a record of Shoal 0.6.0 has no length yet
+		// A record of Shoal 0.6.0 has no length yet. If the media is unchanged since the upload, the
+		// current length is the uploaded one.
+		if c.Media == it.source.media {
 			c.Extent.Length = it.source.length
 		}
 	})

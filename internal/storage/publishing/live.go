@@ -102,8 +102,8 @@ func (d *destination) assignLive(v *catalog.Video) {
 	l.Stream, l.Chosen, l.Details = v.UUID, v.Privacy, ""
 }
 
-// takeOverLive moves the stream of waiting, for which the server will not create a live, to a remote
-// live that exists and is off, if there is one.
+// takeOverLive is for a remote live, waiting, that the server refuses to create. If another one
+// exists on the server and is off, the two swap their streams, and waiting is turned off.
 func (d *destination) takeOverLive(waiting *remoteLive) {
 	unused := find(d.Lives, func(l remoteLive) bool { return l.isOff() && l.Ref.ID != "" })
 	if unused == nil {
@@ -132,7 +132,7 @@ func (q *Queue) syncLive(ctx context.Context, t task) error {
 	case l.mustRelease(stream):
 		turnOff := stream == nil
 		err = q.releaseLive(ctx, t, l, turnOff)
-	case l.Ref.ID == "":
+	case l.Ref.ID == "": // it does not exist on the server
 		return q.createLive(ctx, t, l)
 	case l.UsedBy != l.Stream && stream.Privacy != catalog.Public:
 		// Another stream's viewers know this remote live's link, which must now be a secret.
@@ -188,6 +188,8 @@ func (q *Queue) prepareLive(ctx context.Context, t task, l remoteLive, stream *c
 			return err
 		}
 	}
+	// Requests with this context, and remote.Authorize, fail once the live is no longer wanted or
+	// the stream's details have changed.
 	guarded := q.guardLive(ctx, t, stream)
 	// The thumbnail goes first, because a reused live must not be revealed with its last stream's.
 	if err := q.sendLiveThumbnail(guarded, t.to, l, stream); err != nil {

@@ -135,37 +135,37 @@ func (it *item) nextCopyStep() step {
 // nextUploadedStep returns the next step for a copy whose upload has finished. The steps that
 // withdraw something come first.
 func (it *item) nextUploadedStep() step {
-	hasPrivacy := it.to.Kind == kindPeerTube
+	isPeerTube := it.to.Kind == kindPeerTube // otherwise it is a WebDAV folder, which has no privacy
 	switch {
 	case it.isDeleted():
 		return stepRemove
-	case it.isSealed(): // it cannot be published again, so it must make way for a new upload
+	case it.isSealed(): // it was encrypted and cannot be published again, so it must make way for a new upload
 		return stepRetrieve
-	case !hasPrivacy && (it.isRestricted() || it.hasRemovedPart()): // the folder may be shared with anyone
-		if it.Retrieving {
+	case !isPeerTube && (it.isRestricted() || it.hasRemovedPart()): // the folder may be shared with anyone
+		if it.Retrieving { // the copy may be the only one
 			return stepRetrieve
 		}
 		return stepRemove
-	case hasPrivacy && it.Privacy.MorePublicThan(it.copyPrivacy()):
+	case isPeerTube && it.Privacy.MorePublicThan(it.copyPrivacy()):
 		return stepRestrict
 	case it.mustUnlist():
 		return stepUnlist
-	case it.Renamed.ID != "":
+	case it.Renamed.ID != "": // a move to a new name on WebDAV is pending
 		return stepRename
-	case it.Hidden.ID != "":
+	case it.Hidden.ID != "": // it was hidden on WebDAV, but is no longer withdrawn
 		return stepReveal
 	case !it.source.exists():
 		return it.nextFreedStep()
-	case it.isOutdated() && it.Retry:
+	case it.isOutdated() && it.Retry: // the user has asked to try again
 		return stepCheck
-	case !it.isDescribed(), it.hasUnrecordedGap():
+	case !it.isDescribed(), it.hasUnrecordedGap(): // the texts are old, or must say that the end may be missing
 		return stepDescribe
 	case it.isOutdated() && !it.staysPublished():
 		// The video was trimmed or split after the upload, and what was trimmed must not be revealed.
 		return stepNone
-	case !hasPrivacy:
+	case !isPeerTube:
 		return stepNone
-	case !it.Confirmed || it.Privacy != it.copyPrivacy():
+	case !it.Confirmed || it.Privacy != it.copyPrivacy(): // the server has yet to confirm the intended privacy
 		return stepReveal
 	case !it.Playable:
 		return stepCheck

@@ -30,7 +30,7 @@ func (it *item) listedIn(t *transfer) event {
 // playlist would show an unlisted video's link.
 func (it *item) mustUnlist() bool {
 	channel := it.listedIn(&it.transfer).Channel
-	hasMoved := it.source.privacy != 0 && channel != it.source.event.Channel
+	hasMoved := it.source.exists() && channel != it.source.event.Channel
 	return channel != 0 && (it.Privacy != catalog.Public || hasMoved)
 }
 
@@ -44,7 +44,8 @@ func (it *item) mustList() bool {
 	return it.belongsInPlaylist() && (!it.Listed || it.Event != it.source.event)
 }
 
-// list gives an event's playlist all its talks, in order.
+// list adds an item's copy to its event's playlist, together with the event's other talks. It sorts
+// them by date, which is the order of Store.items.
 func (q *Queue) list(ctx context.Context, it *item) error {
 	all, err := q.Store.items(ctx, it.to, "")
 	if err != nil {
@@ -70,7 +71,8 @@ func (q *Queue) list(ctx context.Context, it *item) error {
 	if err := q.save(ctx, it, func(c *videoCopy) { c.Event, c.Playlist, c.Listed = wanted, playlist, false }); err != nil {
 		return err
 	}
-	if err := q.account(it.to).Arrange(ctx, playlist, talks, remote.Ref{}); err != nil {
+	var noRemoval remote.Ref
+	if err := q.account(it.to).Arrange(ctx, playlist, talks, noRemoval); err != nil {
 		return err
 	}
 	return q.save(ctx, it, func(c *videoCopy) { c.Listed = true })
@@ -109,7 +111,7 @@ func (q *Queue) removeEntry(ctx context.Context, it *item, t *transfer) error {
 	if playlist == "" {
 		return nil
 	}
-	return account.Arrange(ctx, playlist, nil, t.Ref)
+	return account.Arrange(ctx, playlist, nil, t.Ref) // adds no talks, and removes t.Ref
 }
 
 func (q *Queue) unlist(ctx context.Context, it *item) error {

@@ -57,6 +57,7 @@ type activity struct {
 	Detail  string        `json:"detail,omitempty"`
 }
 
+// attempt is the state of the attempts at one task, or at reaching one server.
 type attempt struct {
 	activity
 	running  bool
@@ -136,7 +137,7 @@ func (p *progress) finish(t task, err error) bool {
 	own, server := p.entriesOf(t)
 	own.running, own.Sending = false, false
 	if interval := repeatIntervals[t.step]; interval > 0 { // its failure must not delay other tasks
-		if t.step == stepWatchCopy { // a conference has dozens of copies
+		if t.step == stepWatchCopy { // check less and less often, because a conference has dozens of copies
 			interval = max(interval, own.backoff.Next())
 		}
 		own.retryAt = time.Now().Add(interval)
@@ -146,8 +147,10 @@ func (p *progress) finish(t task, err error) bool {
 	if ok && (failure.Reason == remote.Unreachable || failure.Reason == remote.RateLimited) {
 		isNew := server.fail(failure)
 		// The whole server must wait. A task that keeps failing waits a little longer, so that the
-		// server's other tasks get a turn first.
-		own.retryAt = server.retryAt.Add(min(own.backoff.Next(), maxPromptDelay) - minRetryDelay)
+		// server's other tasks get a turn first. The backoff starts at minRetryDelay, which is
+		// subtracted, so that only repeated failures add to the wait.
+		extraWait := min(own.backoff.Next(), maxPromptDelay) - minRetryDelay
+		own.retryAt = server.retryAt.Add(extraWait)
 		return isNew
 	}
 	if time.Until(server.retryAt) <= 0 {
@@ -161,7 +164,7 @@ func (p *progress) finish(t task, err error) bool {
 	if !ok {
 		failure = &remote.Error{Reason: reasonInternal, Detail: err.Error()}
 	}
-	p.defects[t.key()] = defectReasons[failure.Reason]
+	p.defects[t.key()] = defectReasons[failure.Reason] // nil if another attempt may succeed
 	return own.fail(failure)
 }
 
@@ -186,6 +189,8 @@ func (a *attempt) fail(failure *remote.Error) (isNew bool) {
 func (p *progress) retain(tasks []task) {
 	needed, unrepaired := map[string]bool{}, map[string]bool{}
 	for _, t := range tasks {
+		// A copy keeps its defect while its next step is one that finds defects, or comes before
+		// those.
 		unrepaired[t.key()] = slices.Contains(stepsWithDefect, t.step)
 		needed[t.key()], needed[t.to.ID] = true, true
 	}

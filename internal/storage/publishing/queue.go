@@ -61,10 +61,11 @@ type Queue struct {
 
 // New returns a Queue.
 func New(o Options) *Queue {
+	const publicOnly, allowPrivate = false, true
 	return &Queue{
 		Options:  o,
-		public:   remote.NewClient(o.Uplink.Dialer(fetch.Dialer(false))),
-		private:  remote.NewClient(o.Uplink.Dialer(fetch.Dialer(true))),
+		public:   remote.NewClient(o.Uplink.Dialer(fetch.Dialer(publicOnly))),
+		private:  remote.NewClient(o.Uplink.Dialer(fetch.Dialer(allowPrivate))),
 		progress: progress{entries: map[string]*attempt{}, defects: map[string]*health.Reason{}},
 		renewing: make(chan struct{}, 1),
 		unsaved:  map[string]renewal{},

@@ -12,7 +12,7 @@ import (
 // remove deletes an item's copy from the server. If the local recording is unreadable, the copy may
 // be the only one, so it is first saved as a local video.
 func (q *Queue) remove(ctx context.Context, it *item) error {
-	if it.Upload.Overwrites != "" {
+	if it.Upload.Overwrites != "" { // an unfinished upload is to overwrite an existing copy
 		return q.abortOverwrite(ctx, it)
 	}
 	err := q.checkOriginal(ctx, it)
@@ -36,9 +36,10 @@ func (q *Queue) remove(ctx context.Context, it *item) error {
 // erase deletes all that the server may have of a transfer.
 func (q *Queue) erase(ctx context.Context, it *item, t *transfer) error {
 	server := q.server(it.to)
-	if t.hasUpload() {
+	if t.hasUpload() { // the upload is unfinished
 		return server.Cancel(ctx, t.Upload)
 	}
+	// On WebDAV, the copy may also have moved to a new name or to its hiding place.
 	for _, ref := range []remote.Ref{t.Ref, t.Renamed, t.Hidden} {
 		if ref.ID == "" {
 			continue
@@ -81,7 +82,8 @@ func (q *Queue) checkReadable(ctx context.Context, it *item, reason remote.Reaso
 
 // secureOnlyCopy handles a withdrawn copy on WebDAV that may be the only one. It first hides the
 // copy. Whoever can list the folder still finds it, so later calls download it as a private local
-// video, and seal it if that fails. It returns why the removal waits, or nil once the copy may be erased.
+// video. If that fails, they seal it, which means to encrypt it on the server. It returns why the
+// removal waits, or nil once the copy may be erased.
 func (q *Queue) secureOnlyCopy(ctx context.Context, it *item) error {
 	waiting := &remote.Error{Reason: reasonOnlyCopy}
 	err := q.hide(ctx, it, (*videoCopy).current)
@@ -98,12 +100,12 @@ func (q *Queue) secureOnlyCopy(ctx context.Context, it *item) error {
 		err := q.save(ctx, it, func(c *videoCopy) { c.Retrieving = true })
 		return cmp.Or[error](err, waiting)
 	}
-	isSafe, err := q.retrieve(ctx, it)
-	if isSafe || concernsAccount(err) {
+	isSavedLocally, err := q.retrieve(ctx, it)
+	if isSavedLocally || concernsAccount(err) {
 		return err
 	}
 	if err == nil {
-		return waiting
+		return waiting // the local video is not ready yet
 	}
 	waiting.Detail = "The copy could not be saved here: " + detailOf(err)
 	err = q.seal(ctx, it)

@@ -8,6 +8,10 @@ import (
 	"shoal/internal/storage/publishing/remote"
 )
 
+// This file replaces a video's copy on another server with a new upload. A "transfer" is the record
+// of one upload and the resulting copy. During a replacement, videoCopy.Replaced is the old transfer,
+// and the embedded one is the new. Replaced.Confirmed means that the old copy has been hidden.
+
 // replace has the video uploaded again. The old copy stays until the new one works, unless keepOld is false.
 func (c *videoCopy) replace(keepOld bool) {
 	// Discard the current transfer instead of keeping it if it is unfinished or already being removed,
@@ -39,7 +43,7 @@ func (it *item) nextReplacingStep(next step) step {
 	isNewCopyDone := newCopyWorks && (next == stepNone || next == stepForget)
 	isOldCopyHidden := it.Replaced.Confirmed // see hideOld
 	switch {
-	case next == stepAdopt, next.removes(), next == stepRestrict:
+	case next == stepAdopt, next.removes(), next == stepRestrict: // these come before any work on the old copy
 		return next
 	case it.Excluded, it.isDeleted(), isNewCopyDone:
 		return stepRemoveOld
@@ -48,12 +52,16 @@ func (it *item) nextReplacingStep(next step) step {
 	case !it.transfer.hasBegun() && !it.isWanted() && !it.isUnmatched():
 		return stepRevert
 	case !it.transfer.hasBegun() && it.to.Kind == kindWebDAV && it.source.hasRemovedPartOf(&it.Replaced):
-		return stepRevert // a hidden copy can still be listed, so it is removed like any other
+		// The old copy shows something that was trimmed away, and even a hidden file can be found by
+		// listing the folder. Make it the current copy again, so that nextUploadedStep removes it.
+		return stepRevert
 	}
 	return next
 }
 
-// uploadKey returns remote.Video.Key. It keeps a server from taking the old copy for the new one.
+// uploadKey returns the key that identifies an upload (remote.Video.Key), normally the digest of its
+// media. A replacement with the same media gets another key, so that the server does not take the old
+// copy for the new one.
 func (it *item) uploadKey() string {
 	if it.isReplacing() && it.Replaced.Media == it.source.media {
 		return digest(it.source.media, it.Replaced.Ref.ID)

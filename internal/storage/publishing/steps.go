@@ -25,6 +25,7 @@ func (q *Queue) syncCopy(ctx context.Context, t task) error {
 	if t.step.publishes() || t.step == stepDescribe {
 		ctx = q.guardCopy(ctx, it, t.step)
 	}
+	// The steps that do not return here need the copy to exist; see handleCopyError.
 	switch t.step {
 	case stepRename:
 		return q.rename(ctx, it, (*videoCopy).current)
@@ -63,7 +64,8 @@ func (q *Queue) syncCopy(ctx context.Context, t task) error {
 }
 
 // handleCopyError handles the result of a step that needs the copy to exist on the server. Such a
-// step may find that the copy is gone or unusable. err may be nil.
+// step may find that the copy is gone or unusable. err may be nil. it.Retry means that the user has
+// asked to try again.
 func (q *Queue) handleCopyError(ctx context.Context, it *item, err error) error {
 	switch {
 	case errors.Is(err, remote.ErrGone):
@@ -180,6 +182,7 @@ func (q *Queue) video(ctx context.Context, it *item) (*remote.Video, error) {
 // describe sends a video's texts, thumbnail and captions, and deletes the captions that the video
 // no longer has. If the server refuses a detail, the refusal is stored and the step counts as done.
 func (q *Queue) describe(ctx context.Context, it *item) error {
+	// If the replay's end is on an unreachable node, first note that the copy may lack it.
 	if it.hasUnrecordedGap() {
 		if err := q.recordGap(ctx, it); err != nil {
 			return err
@@ -205,7 +208,9 @@ func (q *Queue) describe(ctx context.Context, it *item) error {
 	// Record the languages before sending them, so that their captions can be deleted even if this
 	// step is interrupted. Empty Details make the queue repeat the step in that case.
 	languages, details := v.Languages, it.source.details
-	if it.isOutdated() { // the video's captions would not fit the copy
+	// After a trim or another change to the media, the video's captions would not fit the copy. Send
+	// none then, and record only the languages that the copy still has.
+	if it.isOutdated() {
 		languages = slices.DeleteFunc(languages, func(l string) bool { return !slices.Contains(it.Languages, l) })
 		v.Languages, details = nil, it.source.detailsWithoutCaptions()
 	}
@@ -214,7 +219,7 @@ func (q *Queue) describe(ctx context.Context, it *item) error {
 	}
 	err = server.Describe(ctx, it.Ref, v)
 	if errors.Is(err, remote.ErrUnusable) && it.Retry {
-		return err // syncCopy then uploads the video again
+		return err // handleCopyError then uploads the video again
 	}
 	refusal, err := splitRefusal(err)
 	if err != nil {
@@ -223,10 +228,10 @@ func (q *Queue) describe(ctx context.Context, it *item) error {
 	return q.save(ctx, it, func(c *videoCopy) {
 		c.Details, c.Refusal = details, refusal
 		if it.to.Kind == kindWebDAV {
-			c.Retry = false // it has no later check
+			c.Retry = false // on PeerTube, stepCheck clears it later
 			c.Renamed = q.folder(it.to).PlaceFor(c.Ref, v.Name)
 		} else {
-			c.WatchedSince = q.Cluster.Node.Now()
+			c.WatchedSince = q.Cluster.Node.Now() // stepWatchCopy checks for a while that it still plays
 		}
 	})
 }

@@ -33,7 +33,9 @@ func NewStore(p state.Proposer, r state.Reader) *Store {
 	return &Store{proposer: p, reader: state.TableReader(r, copyTable), partial: partial.New(p, r)}
 }
 
-// update changes the record that c names. The zero value of T stands for no record.
+// update changes the destination or the copy that the command c names. It fills in c.Old and c.Value,
+// the record's JSON before and after the change, and proposes c. The zero value of T stands for no
+// record.
 func update[T any](ctx context.Context, s *Store, c set, change func(*T) error) (err error) {
 	for range updateAttempts {
 		c.Old, err = state.Get(ctx, s.reader, func(q state.Querier) (string, error) { return c.current(ctx, q) })
@@ -203,7 +205,7 @@ func readItems(ctx context.Context, q state.Querier, d *destination, video strin
 			json.Unmarshal(talk, &local.event),
 		)
 		if it.needsNotice() {
-			details += "partial"
+			details += "partial" // changes the digest, so that the description is sent again with the notice
 		}
 		local.details = digest(details)
 		if d.Leaving { // as if the user had removed each copy
@@ -262,7 +264,7 @@ func digest(values ...any) string {
 // that was trimmed away.
 func (s *Store) KeepCopies(ctx context.Context, video string) error {
 	return s.updateCopies(ctx, video, func(c *videoCopy, it *item) {
-		if it.source.privacy == 0 { // the video is already gone
+		if !it.source.exists() {
 			return
 		}
 		c.Kept, c.Name = it.source.privacy, it.source.name
@@ -278,7 +280,7 @@ func (s *Store) KeepCopies(ctx context.Context, video string) error {
 // ReleaseCopies undoes KeepCopies, unless the video has been deleted.
 func (s *Store) ReleaseCopies(ctx context.Context, video string) error {
 	return s.updateCopies(ctx, video, func(c *videoCopy, it *item) {
-		if it.source.privacy != 0 {
+		if it.source.exists() {
 			c.Kept = 0
 		}
 	})

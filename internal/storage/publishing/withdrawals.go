@@ -11,7 +11,8 @@ import (
 	"shoal/internal/catalog/withdrawals"
 )
 
-// listedCopy is a copy's record in a list of withdrawals. It has no login.
+// listedCopy is the record of a copy, a video's upload on another server, in a list of withdrawals.
+// It names the user of the copy's destination, but has none of that destination's credentials.
 type listedCopy struct {
 	User int64     `json:"user"`
 	Copy videoCopy `json:"copy"`
@@ -55,7 +56,7 @@ func listCopies(ctx context.Context, q state.Querier, visit func(withdrawals.Ite
 func (it *item) listed() videoCopy {
 	c := it.videoCopy
 	switch {
-	case it.isDeleted() && it.source.deleted:
+	case it.isDeleted() && it.source.deleted: // the video is missing, and the catalog records its deletion
 		c.Discard, c.Excluded = c.hasBegun(), true
 	case c.Restored == nil:
 		c.Restored = &restoredCopy{Session: cmp.Or(it.source.excerpt.Session, c.Excerpt.Session), Restricted: it.isRestricted()}
@@ -65,6 +66,8 @@ func (it *item) listed() videoCopy {
 	if it.source.exists() && !it.isDescribed() {
 		c.Details = ""
 	}
+	// The record may lack the excerpt, the part of the recording that the copy shows. If the media is
+	// unchanged since the upload, it is the video's own.
 	if !it.isOutdated() {
 		c.Excerpt = it.source.excerpt
 	}
@@ -114,17 +117,17 @@ func (s *Store) adopt(ctx context.Context, it *item) error {
 	c := it.videoCopy
 	c.Restored = nil
 	isDuplicate := false
-	owner, err := s.ensureItem(ctx, it.to, uuid, c.Name)
+	adopter, err := s.ensureItem(ctx, it.to, uuid, c.Name)
 	if err != nil {
 		return err
 	}
 	// Media is a digest that includes the video's UUID. If only the UUID has changed, the copy is
 	// still current, so give it the new digest.
-	if c.Media == digest(it.uuid, owner.source.mediaText) {
-		c.Media = owner.source.media
+	if c.Media == digest(it.uuid, adopter.source.mediaText) {
+		c.Media = adopter.source.media
 	}
 	if it.Restored != nil {
-		c.acceptRestored(owner.source, it.Restored.Restricted)
+		c.acceptRestored(adopter.source, it.Restored.Restricted)
 	}
 	err = s.updateCopy(ctx, it.to.ID, uuid, func(saved *videoCopy) {
 		isSameCopy := saved.Ref == c.Ref && saved.Upload == c.Upload && saved.Replaced.Ref == c.Replaced.Ref
@@ -141,7 +144,9 @@ func (s *Store) adopt(ctx context.Context, it *item) error {
 	}
 	return s.updateCopy(ctx, it.to.ID, it.uuid, func(old *videoCopy) {
 		*old = videoCopy{}
-		if isDuplicate && c.hasBegun() { // the video has been sent again, and only one copy can be kept in step
+		// The other video has its own copy. Keep just enough of this record for the queue to delete this
+		// copy. Discard removes the current transfer, and Excluded also the one that it replaces.
+		if isDuplicate && c.hasBegun() {
 			*old = videoCopy{Name: c.Name, Discard: true, Excluded: c.isReplacing(), Replaced: c.Replaced, transfer: c.transfer}
 		}
 	})
