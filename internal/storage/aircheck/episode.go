@@ -15,8 +15,9 @@ import (
 	"shoal/internal/storage/recording"
 )
 
-// An episode is a copy of a range, so it outlasts the archive's days. It counts as an upload: the catalog shows it as
-// processing meanwhile, a crash marks it as failed, and no limit deletes it.
+// An episode is a video made by copying a time range of a station's archive, so it remains when the
+// archive deletes that range. It counts as an upload: the catalog shows it as processing during the
+// copy, a crash marks it as failed, and no limit deletes it.
 
 const (
 	maxWaitingEpisodes = 4
@@ -157,6 +158,7 @@ func (a *Archive) Run(ctx context.Context) error {
 }
 
 func (a *Archive) copyEpisode(ctx context.Context, e episode) error {
+	// Stop copying if ctx ends, or if no spare disk space is left.
 	check := func() error { return errors.Join(ctx.Err(), a.checkSpace(0)) }
 	if err := recording.CopyPassages(e.dir, e.passages, check); err != nil {
 		return err
@@ -185,8 +187,8 @@ func (a *Archive) abandon(ctx context.Context, e episode, cause error) {
 	if errors.Is(cause, errNoSpace) {
 		reason = "The disk became too full to copy the range from the archive. Delete videos, and create the episode again."
 	}
-	// Without quorum, package uploads marks the video later. The files stay then, because the command that
-	// finishes the video may yet be applied.
+	// If FailUpload fails, as it does without quorum, package uploads marks the video later. The files
+	// must then stay, because copyEpisode's call of FinishUpload may yet take effect.
 	err := a.opts.Catalog.FailUpload(ctx, e.video, e.session, reason)
 	if err == nil {
 		err = a.opts.Replicas.Lifecycle.DiscardAttempt(ctx, e.session)

@@ -10,8 +10,8 @@ import (
 	"shoal/internal/live/broadcast"
 )
 
-// session is one of a station's sessions, with the recordings that have its media. A part that was cut on the timeline
-// takes the place of a session too.
+// session is one of a station's sessions, with the recordings that have its media. The type also
+// describes a "part": a piece of a session that was cut on the timeline and has its own recording.
 type session struct {
 	Period     // the catalog corrects its dates when the clock is corrected
 	sources    []source
@@ -25,7 +25,7 @@ type session struct {
 type source struct {
 	recording string // the session that names it
 	video     string // UUID; empty until the recording has one
-	isDropout bool
+	isDropout bool   // it has the fallback that played while the session's source was disconnected
 	// isOptional is set if the recording may not exist, because nothing has been committed about it.
 	isOptional bool
 }
@@ -86,8 +86,8 @@ func (a *Archive) addSource(ctx context.Context, s *session, src source) error {
 	}
 	// An edit discards a recording too, but loses no media. editedParts lists its replacements.
 	if status.State == catalog.RecordingDiscarded {
-		isDeleted, err := a.lostMedia(ctx, src.recording)
-		s.hasDeleted = s.hasDeleted || isDeleted
+		isLost, err := a.lostMedia(ctx, src.recording)
+		s.hasDeleted = s.hasDeleted || isLost
 		return err
 	}
 	v, err := a.opts.Catalog.VideoOfRecording(ctx, src.recording)
@@ -100,7 +100,8 @@ func (a *Archive) addSource(ctx context.Context, s *session, src source) error {
 	return nil
 }
 
-// lostMedia reports whether a recording was deleted, or any of those that have replaced it.
+// lostMedia reports whether some of a recording's media was deleted. If an edit has replaced the
+// recording, that depends only on its replacements.
 func (a *Archive) lostMedia(ctx context.Context, recording string) (bool, error) {
 	replacements, err := a.opts.Catalog.Replacements(ctx, recording)
 	if err != nil {

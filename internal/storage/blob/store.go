@@ -48,8 +48,9 @@ const (
 
 // Store holds a node's recordings and thumbnails. It is safe for concurrent use.
 type Store struct {
-	recordingsDir, postersDir string // directories
-	spoolDir, expectedFile    string
+	recordingsDir, postersDir string      // directories
+	spoolDir                  string      // has the recordings that began while the disk was unavailable
+	expectedFile              string      // exists if the recordings belong on a separate disk
 	dataInfo                  fs.FileInfo // identifies the data directory's file system
 	cfg                       Config
 	log                       *slog.Logger
@@ -142,8 +143,9 @@ func (s *Store) emptyTrash(dir string) {
 
 // measure records the size of each recording. It fails if the recordings cannot be listed.
 func (s *Store) measure() error {
-	spooled, _ := listIDs(s.spoolDir, "") // most nodes have no spool
-	sessions, listErr := s.listDisk("")
+	const noPrefix = ""                         // selects the recordings, not the trash or staging directories
+	spooled, _ := listIDs(s.spoolDir, noPrefix) // most nodes have no spool
+	sessions, listErr := s.listDisk(noPrefix)
 	sizes := map[string]int64{}
 	for _, session := range append(sessions, spooled...) {
 		var err error
@@ -244,8 +246,8 @@ func (s *Store) Open(session string) (*recording.Recording, error) {
 	s.mu.Lock()
 	r, ok := s.openCache.Get(session)
 	s.mu.Unlock()
-	// A cached recording is stale if it has since moved from the spool to the disk, or if
-	// the cluster has completed its upgrade.
+	// A cached recording is stale if it has since moved from the spool to the disk, or if sample
+	// caches have since been allowed (see Options.Upgraded).
 	if ok && r.Dir() == dir && r.CachesSamples() == s.CachesSamples() {
 		return r, nil
 	}

@@ -68,7 +68,8 @@ func (g *Gallery) liveClip(ctx context.Context, v *catalog.Video, w *live.Window
 	if err != nil {
 		return Clip{}, false, err
 	}
-	// Leave out the segments of earlier sessions, and those that viewers may no longer get.
+	// The origin's span leaves out the segments of earlier sessions, and those that viewers may no
+	// longer get. Skip them in the window too.
 	if w != nil {
 		w = w.From(o.Span.From.Number)
 	}
@@ -88,8 +89,9 @@ func (g *Gallery) liveClip(ctx context.Context, v *catalog.Video, w *live.Window
 	return c, done, nil
 }
 
-// firstUsableClip searches a window that liveClip has checked, and has the same results. o is the
-// origin of the broadcast.
+// firstUsableClip returns the window's first segment that can be decoded alone, may be recorded and
+// is not from the fallback, the video that plays while the source is disconnected. done is false if
+// there is none yet. The clip's origin is o, the broadcast's, narrowed to that segment.
 func firstUsableClip(w *live.Window, o origin.Origin) (c Clip, done bool) {
 	for _, s := range w.Segments {
 		if s.Init.Track(media.Video) == nil {

@@ -5,7 +5,8 @@
 //
 // Run captures thumbnails one at a time. A failure does not affect the stream. Package
 // internal/media/poster does the image processing. "Poster" is an older term for a thumbnail. A
-// video's Poster field is the version of its thumbnail, or 0 if it has no thumbnail.
+// video's Poster field is the version of its thumbnail, or 0 if it has no thumbnail. A captured frame
+// is "withdrawn" once its media may no longer be shown, as after a trim.
 package gallery
 
 import (
@@ -149,10 +150,11 @@ func (g *Gallery) wantQuietly(uuid string) {
 
 // Run captures queued thumbnails and replaces withdrawn ones, until ctx ends.
 func (g *Gallery) Run(ctx context.Context) error {
-	postponed := map[string]bool{}
+	postponed := map[string]bool{} // the streams whose capture waits until they are public
 	changes := state.Changes(ctx, g.state)
-	review := time.After(recheckInterval)
-	var recheck <-chan time.Time
+	// Each timer is nil while it is not set.
+	review := time.After(recheckInterval) // to look for withdrawn thumbnails after a change
+	var retryPostponed <-chan time.Time
 	for {
 		select {
 		case <-ctx.Done():
@@ -168,13 +170,13 @@ func (g *Gallery) Run(ctx context.Context) error {
 		case <-review:
 			review = nil
 			g.reviewStreams(ctx)
-		case <-recheck:
-			recheck = nil
+		case <-retryPostponed:
+			retryPostponed = nil
 			// Try each postponed capture again, and keep only those that must still wait.
 			maps.DeleteFunc(postponed, func(uuid string, _ bool) bool { return g.capture(ctx, uuid) })
 		}
-		if recheck == nil && len(postponed) > 0 {
-			recheck = time.After(recheckInterval)
+		if retryPostponed == nil && len(postponed) > 0 {
+			retryPostponed = time.After(recheckInterval)
 		}
 	}
 }
@@ -253,6 +255,7 @@ func (g *Gallery) storeCapture(ctx context.Context, uuid string, before *catalog
 	if current.Poster != 0 {
 		return nil
 	}
+	// Access counts the changes to a video's privacy and passwords.
 	if current.IsLive && current.Access != before.Access {
 		return errNotPublic // the frame may have been broadcast under a different privacy setting
 	}

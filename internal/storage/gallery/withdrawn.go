@@ -19,6 +19,9 @@ import (
 // origin decides that, and the frame is then not served. Run also takes it out of the catalog. That
 // changes the thumbnail's URL, so that pages, remote instances and the copies on other sites
 // replace their image.
+//
+// A thumbnail's "mark" is a comment in its JPEG file. It says that a user has uploaded the image, or
+// which media the frame came from (its origin).
 
 var errReplaced = errors.New("the thumbnail has been replaced")
 
@@ -59,8 +62,8 @@ func (g *Gallery) removeWithdrawn(ctx context.Context, v *catalog.Video) (bool, 
 	if err != nil {
 		return false, err
 	}
-	// The first release did not mark uploads, so an image from outside any broadcast may be one. It
-	// is only hidden.
+	// The first release did not mark uploads, so a stream's image that originOf cannot match with
+	// any session may be one. Such an image stays in the catalog, although check may refuse to serve it.
 	mayBeUploaded := o.Kind == origin.Broadcast && o.Session == ""
 	if !isFrame || mayBeUploaded {
 		return false, nil

@@ -36,9 +36,9 @@ func (s *Service) copyRescuedTalks(ctx context.Context, r talkRescue) error {
 	}
 	return s.Store.Create(r.Copy, func(dir string) error {
 		for _, session := range r.Sessions {
-			hidden, err := s.Talks.HiddenFrom(ctx, session)
-			if err == nil && hidden != nil {
-				err = s.copyHidden(ctx, dir, session, *hidden, r)
+			firstHidden, err := s.Talks.HiddenFrom(ctx, session)
+			if err == nil && firstHidden != nil {
+				err = s.copyHidden(ctx, dir, session, *firstHidden, r)
 			}
 			if err != nil {
 				return err
@@ -48,9 +48,9 @@ func (s *Service) copyRescuedTalks(ctx context.Context, r talkRescue) error {
 	})
 }
 
-// copyHidden adds a session's part of a rescue to the recording in dir. hidden is the first
+// copyHidden adds a session's part of a rescue to the recording in dir. firstHidden is the first
 // segment of the session that the catalog hides.
-func (s *Service) copyHidden(ctx context.Context, dir, session string, hidden uint64, r talkRescue) error {
+func (s *Service) copyHidden(ctx context.Context, dir, session string, firstHidden uint64, r talkRescue) error {
 	status, err := s.Lifecycle.Status(ctx, session)
 	if err != nil {
 		return err
@@ -70,7 +70,7 @@ func (s *Service) copyHidden(ctx context.Context, dir, session string, hidden ui
 		if err != nil {
 			return err
 		}
-		from, err := firstKeyframe(rec, r.FirstRun, max(r.From, hidden))
+		from, err := firstKeyframe(rec, r.FirstRun, max(r.From, firstHidden))
 		if err != nil {
 			return err
 		}

@@ -64,16 +64,17 @@ func (s *Service) recordHiddenTalks(ctx context.Context, b *broadcast.Status) (b
 		return nil, err
 	}
 	if hidden == nil {
-		return nil, nil
+		return nil, nil // the catalog hides nothing of this session
 	}
-	talk, err := s.Talks.Session(ctx, b.Session)
+	session, err := s.Talks.Session(ctx, b.Session)
 	if err != nil {
 		return nil, err
 	}
-	if talk == nil {
+	if session == nil {
 		return nil, nil
 	}
-	mark, err := s.Talks.CurrentMark(ctx, talk.Stream)
+	// The mark is the point at which the crew last started or finished a talk.
+	mark, err := s.Talks.CurrentMark(ctx, session.Stream)
 	if err != nil {
 		return nil, err
 	}

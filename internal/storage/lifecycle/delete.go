@@ -42,16 +42,16 @@ func (m *Manager) Purge(ctx context.Context, session string) (bool, error) {
 	if status.State != catalog.RecordingDiscarded {
 		return false, nil
 	}
-	// Mark the session as unchecked, so that the next Sweep examines it even if its size is the
-	// same.
-	m.sweep.settled.forget(session) // if the files remain, Sweep tries again
+	// Sweep skips "settled" recordings whose size is unchanged. Make it examine this one again, in
+	// case the files remain.
+	m.sweep.settled.forget(session)
 	m.Rescan()
 	if m.opts.Store.IsGrowing(session) || m.hasViewers(session) || m.mayHaveCorruptTail(session, status.EndSegment) {
 		return false, nil
 	}
 	// Three more cases are left for Sweep: the media has to move to recordings that replace this
-	// one, its deletion may have been unintended, or it continues into a later session. Sweep also
-	// takes over if one of the last two checks fails.
+	// one (replaced), its deletion may have been unintended (unexplained), or it has a tail. Sweep
+	// also takes over if one of the last two checks fails, so their errors are not returned.
 	replaced, err := m.isReplaced(ctx, session)
 	if err != nil {
 		return false, err

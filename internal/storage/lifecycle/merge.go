@@ -89,9 +89,9 @@ func (m *Manager) checkSpace(bytes int64) error {
 }
 
 // BeforeExtend calls Fallbacks.MusicRecovered if a replay is about to grow and has media from
-// the fallback, the video that plays while the source is disconnected. It must succeed before
-// media is added to a recording, because players get that media at once. The summary describes the
-// recording as it will be afterwards.
+// the fallback, which plays while the source is disconnected and which Fallbacks calls "music". It
+// must succeed before media is added to a recording, because players get that media at once. The
+// summary describes the recording as it will be afterwards.
 func (m *Manager) BeforeExtend(ctx context.Context, session string, s recording.Summary) error {
 	if !s.HasFallback || m.opts.Fallbacks == nil {
 		return nil
@@ -106,7 +106,8 @@ func (m *Manager) BeforeExtend(ctx context.Context, session string, s recording.
 	return m.opts.Fallbacks.MusicRecovered(ctx, session)
 }
 
-// copyRuns adds the segments that dst lacks from the given runs of src.
+// copyRuns adds the segments that dst lacks from the given runs of src. A run is a series of
+// consecutive segments of one rendition.
 func (m *Manager) copyRuns(ctx context.Context, src, dst string, runs []recording.Listing) error {
 	if _, err := m.Repair(dst); err != nil {
 		return err
@@ -126,13 +127,13 @@ func (m *Manager) copyRuns(ctx context.Context, src, dst string, runs []recordin
 	if err := m.BeforeExtend(ctx, dst, plan.Preview(existing)); err != nil {
 		return err
 	}
-	source, err1 := m.opts.Store.Recording(src)
-	dir, err2 := m.opts.Store.Recording(dst)
+	srcDir, err1 := m.opts.Store.Recording(src)
+	dstDir, err2 := m.opts.Store.Recording(dst)
 	staging, err3 := m.opts.Store.StagingDir(dst)
 	if err := errors.Join(err1, err2, err3); err != nil {
 		return err
 	}
-	if err := plan.Apply(ctx, source, dir, staging); err != nil {
+	if err := plan.Apply(ctx, srcDir, dstDir, staging); err != nil {
 		return err
 	}
 	m.opts.Store.FillSampleCaches(ctx, dst)
@@ -183,6 +184,7 @@ func (m *Manager) truncate(session string, end uint64) error {
 
 // moveTail moves the segments that a node recorded past a rollover into the sessions that follow,
 // except discarded ones. A node has such segments if it stopped or lost contact before the rollover.
+// At a rollover, the broadcast continues in a new session, whose first segment is numbered end.
 func (m *Manager) moveTail(ctx context.Context, session string, runs []recording.Listing, end uint64) error {
 	from, next := end, session
 	for len(recording.Slice(runs, from, catalog.NoEndSegment)) > 0 {
@@ -192,6 +194,7 @@ func (m *Manager) moveTail(ctx context.Context, session string, runs []recording
 			return err
 		}
 		part := recording.Slice(runs, from, status.EndSegment)
+		// Copy this part into next's recording, or into those that have replaced it.
 		if err := m.handOver(ctx, session, next, part); err != nil {
 			return err
 		}

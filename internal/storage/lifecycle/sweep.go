@@ -57,8 +57,8 @@ func (m *Manager) Sweep(ctx context.Context) error {
 		m.Rescan() // the disk may return with the same size
 	}
 	sessions, err := m.opts.Store.Sessions()
-	// watchBoundaries and revisitReplaced run even if listing the sessions has failed. The first of
-	// the three errors is returned.
+	// watchBoundaries and revisitReplaced unsettle the recordings whose end has moved, or that an edit
+	// has replaced. Both run even if listing has failed, and the first of the three errors is returned.
 	if err := cmp.Or(err, m.watchBoundaries(ctx), m.revisitReplaced(ctx)); err != nil {
 		return err
 	}
@@ -136,9 +136,9 @@ func isFailure(err error) bool {
 // pass holds what the recordings of one sweep share.
 type pass struct {
 	*Manager
-	sessions []string // sorted
-	ready    func() error
-	repaired map[string]int64
+	sessions []string          // sorted
+	ready    func() error      // calls checkReady once; nil means that the catalog may gain videos
+	repaired map[string]int64  // becomes sweepState.repaired after the sweep
 	previous map[string]string // the session from which each one rolled over; nil until needed
 }
 
@@ -198,7 +198,7 @@ func (p *pass) settleUnclaimed(ctx context.Context, session string, status *cata
 	case status.State == catalog.RecordingUnknown && isRewindOnly(runs):
 		return p.opts.Store.EraseRecording(session)
 	}
-	p.watchBoundary(session)
+	p.watchBoundary(session) // its end may move if a node finds the next session
 	return p.createVideo(ctx, session, runs)
 }
 
@@ -218,7 +218,7 @@ func (p *pass) repairAndList(session string) ([]recording.Listing, error) {
 		return nil, errLater
 	}
 	// Repair the files, unless the previous sweep has done so and their size is unchanged since.
-	if previous, ok := p.sweep.repaired[session]; !ok || previous != size {
+	if repairedSize, ok := p.sweep.repaired[session]; !ok || repairedSize != size {
 		_, err := p.Repair(session)
 		if err := errors.Join(err, store.MarkFinished(session)); err != nil {
 			return nil, err
@@ -292,19 +292,19 @@ func (p *pass) undoRollover(ctx context.Context, previous, next string) error {
 	// Read the status of previous before that of next. If the rollover is committed between the two
 	// reads, next is then already known, so previous is not mistaken for the broadcast's last
 	// session.
-	before, err1 := p.Status(ctx, previous)
-	after, err2 := p.Status(ctx, next)
+	previousStatus, err1 := p.Status(ctx, previous)
+	nextStatus, err2 := p.Status(ctx, next)
 	switch err := errors.Join(err1, err2); {
 	case err != nil:
 		return err
-	case before.State == catalog.RecordingOpen, after.State != catalog.RecordingUnknown:
+	case previousStatus.State == catalog.RecordingOpen, nextStatus.State != catalog.RecordingUnknown:
 		return errLater
 	}
 	replaced, err := p.isReplaced(ctx, previous)
 	if err != nil {
 		return err
 	}
-	if before.State == catalog.RecordingDiscarded && !replaced {
+	if previousStatus.State == catalog.RecordingDiscarded && !replaced {
 		return nil
 	}
 	return cmp.Or(p.Merge(ctx, next, previous), errLater) // the next sweep updates the video

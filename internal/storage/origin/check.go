@@ -22,7 +22,8 @@ type Sections interface {
 	Section(session string) (recording.Section, error)
 }
 
-// Checker judges origins by the current state. It is safe for concurrent use.
+// Checker decides whether an item, such as a thumbnail, may still be sent, given its origin: the
+// media or the details from which it was derived. It is safe for concurrent use.
 type Checker struct {
 	reader   state.Reader
 	catalog  *catalog.Catalog
@@ -88,18 +89,20 @@ func (c *Checker) allowsRecording(ctx context.Context, o Origin) (bool, error) {
 	return v.UUID == o.Video, nil
 }
 
-// allowsStill requires that viewers could still get the frame's segment, and that it may be kept.
-// The stream's catalog.Cutoff says which of its live media that applies to.
+// allowsStill judges a live frame that is repeated while its broadcast has no video. The frame's
+// segment must still be available to viewers, and come after any talk that must not be recorded.
 func (c *Checker) allowsStill(ctx context.Context, o Origin) (bool, error) {
 	cutoff, err := c.catalog.Cutoff(ctx, o.Video)
 	if err != nil {
 		return false, err
 	}
-	firstBuffered, _ := cutoff.FirstSegment()
-	if o.Span.From.Number < max(firstBuffered, cutoff.FirstKept()) {
+	firstAvailable, _ := cutoff.FirstSegment()
+	firstAfterUnrecorded := cutoff.FirstKept()
+	if o.Span.From.Number < max(firstAvailable, firstAfterUnrecorded) {
 		return false, nil
 	}
-	// With a safety delay, this node may still play a broadcast whose successor has started.
+	// The frame's epoch, which identifies its broadcast, must not be withheld either. Delayed allows
+	// for a safety delay, with which this node may still play a broadcast whose successor has started.
 	const hasEnded = false
 	return cutoff.Delayed().Allows(o.Span.From.Epoch, hasEnded), nil
 }
@@ -117,7 +120,7 @@ func (c *Checker) allowsBroadcast(ctx context.Context, o Origin) (bool, error) {
 	if o.Session == "" {
 		return true, nil // nothing else is known about the frame
 	}
-	// The broadcast's earlier part keeps its old audience, even if the stream has become more
+	// The segments before AudienceStart keep their old audience, even if the stream has become more
 	// public.
 	if o.Span.From.Number < cutoff.AudienceStart() {
 		return false, nil
