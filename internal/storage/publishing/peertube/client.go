@@ -94,7 +94,7 @@ func (c *Client) decode(reply *remote.Reply, result any) error {
 var reasons = map[string]remote.Reason{
 	"invalid_grant":                    remote.LoginNeeded,
 	"account_blocked":                  remote.LoginNeeded,
-	"invalid_token":                    remote.ServerError, // although it has just been renewed
+	"invalid_token":                    remote.ServerError, // Client.do has already tried a new token, if it can get one
 	"missing_two_factor":               remote.CodeNeeded,
 	"invalid_two_factor":               remote.WrongCode,
 	"quota_reached":                    remote.Quota,
@@ -171,7 +171,7 @@ func search[T any](ctx context.Context, c *Client, path string, match func(T) (b
 		var page struct{ Data []T }
 		err := c.get(ctx, fmt.Sprintf("%s%sstart=%d&count=%d", path, separator, number*pageSize, pageSize), &page)
 		if errors.Is(err, remote.ErrGone) {
-			return none, errUnexpected // says nothing about the entry
+			return none, errUnexpected // the list is missing, which does not prove that the entry is gone
 		}
 		if err != nil {
 			return none, err

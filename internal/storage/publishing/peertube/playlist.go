@@ -75,11 +75,11 @@ func (c *Client) elements(ctx context.Context, playlist string) (all []element, 
 	return all, err
 }
 
-// Arrange adds the missing talks to a playlist and sorts the talks into the given order. It removes
-// duplicates, videos that are not public, and the video leaving, which may be the zero Ref. All
-// other videos stay, because they were added by hand or their local recordings no longer exist.
-// Entries that the server reports as unavailable stay too.
-func (c *Client) Arrange(ctx context.Context, playlist string, talks []remote.Ref, leaving remote.Ref) error {
+// Arrange adds the missing talks (videos of a conference) to a playlist, and sorts the talks into the
+// given order. It removes duplicates, videos that are not public, and toRemove, which may be the zero
+// Ref. All other videos stay, because they were added by hand or their local recordings no longer
+// exist. Entries that the server reports as unavailable stay too.
+func (c *Client) Arrange(ctx context.Context, playlist string, talks []remote.Ref, toRemove remote.Ref) error {
 	all, err := c.elements(ctx, playlist)
 	if err != nil {
 		return err
@@ -87,7 +87,7 @@ func (c *Client) Arrange(ctx context.Context, playlist string, talks []remote.Re
 	present := map[string]bool{}
 	for _, e := range all {
 		id := e.Video.UUID
-		isWanted := e.Video.Privacy.ID == catalog.Public && id != leaving.ID && !present[id]
+		isWanted := e.Video.Privacy.ID == catalog.Public && id != toRemove.ID && !present[id]
 		if isWanted || e.Type == elementUnavailable {
 			present[id] = true
 		} else if err := c.delete(ctx, fmt.Sprint(playlistPath(playlist), "/videos/", e.ID)); err != nil {
@@ -122,7 +122,7 @@ func (c *Client) sortElements(ctx context.Context, playlist string, talks []remo
 	if len(talks) < 2 {
 		return nil
 	}
-	rank := map[string]int{}
+	rank := map[string]int{} // a talk's wanted place, from 1; 0 for any other video
 	for i, talk := range talks {
 		rank[talk.ID] = i + 1
 	}

@@ -31,8 +31,9 @@ const newestVideos = "users/me/videos?sort=-createdAt"
 // Begin implements remote.Server. The video is private until SetPrivacy is called.
 func (c *Client) Begin(ctx context.Context, v *remote.Video, f remote.File) (remote.Upload, error) {
 	u := remote.Upload{Name: "shoal-" + v.Key + ".mp4", Size: f.Size}
-	// Look for an earlier upload of this file first, because the queue forgets its latest copies
-	// when a backup is restored. The search also notes the highest video ID in u.After.
+	// The file may already be on the server: after a backup is restored, this node no longer knows
+	// about its latest uploads. The search also notes the highest video ID in u.After, so that
+	// findResult can later skip the videos that existed before this upload.
 	existing, err := search(ctx, c, newestVideos, func(e entry) (bool, error) {
 		u.After = max(u.After, e.ID)
 		if e.Name != title(v.Name) {
@@ -53,8 +54,9 @@ func (c *Client) Begin(ctx context.Context, v *remote.Video, f remote.File) (rem
 	return c.open(ctx, u, v.Key+f.Fingerprint, fields)
 }
 
-// open announces an upload, and returns it with its ID. version changes with the file's bytes.
-func (c *Client) open(ctx context.Context, u remote.Upload, version string, fields object) (remote.Upload, error) {
+// open announces an upload, and returns it with its ID. contentID is any text that changes with the
+// file's bytes.
+func (c *Client) open(ctx context.Context, u remote.Upload, contentID string, fields object) (remote.Upload, error) {
 	header := http.Header{
 		"X-Upload-Content-Length": {strconv.FormatInt(u.Size, 10)},
 		"X-Upload-Content-Type":   {"video/mp4"}, // some servers refuse audio/mp4
@@ -62,7 +64,7 @@ func (c *Client) open(ctx context.Context, u remote.Upload, version string, fiel
 	fields["filename"] = u.Name
 	// The server treats uploads with the same name, size and lastModified as one upload. Sending a
 	// checksum instead of a time keeps a changed file from continuing an earlier upload.
-	fields["lastModified"] = crc32.ChecksumIEEE([]byte(version))
+	fields["lastModified"] = crc32.ChecksumIEEE([]byte(contentID))
 	reply, err := c.do(ctx, "POST", uploadRoute(u), header, fields.body())
 	if err != nil {
 		return u, err
@@ -130,6 +132,8 @@ func (c *Client) Abort(ctx context.Context, u remote.Upload) (remote.Ref, error)
 	return remote.Ref{}, c.delete(ctx, uploadPath(u))
 }
 
+// uploadRoute returns the API route for a new video, or for replacing the file of the video whose ID
+// is u.Overwrites.
 func uploadRoute(u remote.Upload) string {
 	if u.Overwrites != "" {
 		return "videos/" + u.Overwrites + "/source/replace-resumable"
@@ -166,6 +170,8 @@ func (c *Client) sendChunk(ctx context.Context, u remote.Upload, f remote.File, 
 	return c.put(ctx, u, header, f.Range(offset, length))
 }
 
+// put sends a chunk or a query to the upload's URL. It returns the video if the upload has finished,
+// and otherwise the number of bytes that the server has.
 func (c *Client) put(ctx context.Context, u remote.Upload, header http.Header, body remote.Body) (ref remote.Ref, stored int64, err error) {
 	reply, err := c.do(ctx, "PUT", uploadPath(u), header, body)
 	if err != nil {
@@ -202,6 +208,7 @@ func storedBytes(header string, size int64) (int64, error) {
 	if err != nil {
 		return 0, errUnexpected
 	}
+	// last is the offset of the last stored byte. An unfinished upload cannot have the file's last byte.
 	if last < -1 || last >= size-1 {
 		return 0, errUnexpected
 	}

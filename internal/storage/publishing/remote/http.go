@@ -127,6 +127,7 @@ func (c *Client) roundTrip(
 	body Body,
 	receive func(io.Reader) error,
 ) (*Reply, error) {
+	// The context's Guard may forbid the request. guardedBody asks it again while the body is sent.
 	if err := Authorize(ctx); err != nil {
 		return nil, err
 	}

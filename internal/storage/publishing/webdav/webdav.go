@@ -80,13 +80,14 @@ func (c *Client) size(ctx context.Context, name string) (int64, error) {
 	if !reply.OK() {
 		return -1, nil
 	}
-	size, _ := strconv.ParseInt(reply.Header.Get("Content-Length"), 10, 64) // 0 matches no file
+	size, _ := strconv.ParseInt(reply.Header.Get("Content-Length"), 10, 64) // 0 if the header is missing or invalid
 	return size, nil
 }
 
 // Check creates the folder if necessary, and tests that a file can be stored and renamed in it.
 func (c *Client) Check(ctx context.Context) error {
-	// Servers refuse in various ways to create a folder that exists.
+	// Servers refuse in various ways to create a folder that exists, so ignore most errors here. The
+	// test file below shows whether the folder works.
 	err := c.createFolder(ctx, c.URL, http.Header{})
 	if reason := remote.ReasonOf(err); reason == remote.Unreachable || reason == remote.LoginNeeded {
 		return err
@@ -108,7 +109,8 @@ func (c *Client) Check(ctx context.Context) error {
 	return c.delete(ctx, c.URL+name+"-moved")
 }
 
-// Begin implements remote.Server.
+// Begin implements remote.Server. It sends no request. The upload's Name is the ID that the copy
+// will have, and the upload's own ID only names its chunkFolder on Nextcloud.
 func (c *Client) Begin(_ context.Context, v *remote.Video, f remote.File) (remote.Upload, error) {
 	id := copyID(v.Date.UTC().Format(time.DateOnly), fileName(v.Name), v.Key)
 	return remote.Upload{ID: "shoal-" + rand.Text(), Name: id, Size: f.Size}, nil
@@ -150,7 +152,7 @@ func (c *Client) Send(ctx context.Context, u remote.Upload, f remote.File) (remo
 	if err := c.createFolder(ctx, c.folderOf(u.Name), http.Header{}); err != nil {
 		return ref, err
 	}
-	if c.chunkFolder(u) != "" {
+	if c.chunkFolder(u) != "" { // only Nextcloud accepts chunks
 		err = c.sendInChunks(ctx, u, f)
 	} else {
 		err = c.sendWhole(ctx, u, f)
@@ -169,7 +171,8 @@ func (c *Client) Send(ctx context.Context, u remote.Upload, f remote.File) (remo
 func (c *Client) sendWhole(ctx context.Context, u remote.Upload, f remote.File) error {
 	temporary := u.Name + ".uploading"
 	size, err := c.size(ctx, temporary)
-	if err != nil && remote.ReasonOf(err) != remote.Refused { // a server may not serve such names
+	// A server may refuse a HEAD request for this extension. The size is then -1, so the file is sent.
+	if err != nil && remote.ReasonOf(err) != remote.Refused {
 		return err
 	}
 	if size != u.Size {
