@@ -141,8 +141,9 @@ func compareStart(a, b Merged) int {
 // rendition has no runs.
 func (r *Recording) UnbrokenFrom(id media.RenditionID) (first uint64, ok bool) {
 	for _, run := range slices.Backward(r.Runs(id)) {
+		// From the second iteration on, first is the start of the following run.
 		if ok && run.First+uint64(r.Len(run)) < first {
-			break
+			break // segments are missing between the two runs
 		}
 		first, ok = run.First, true
 	}

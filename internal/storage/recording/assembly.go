@@ -6,9 +6,9 @@ import (
 	"math"
 )
 
-// assembly merges the chunks of one segment into a single MP4 fragment for the download. The
-// fragment has a moof box with one trun box per track, and an mdat box with the samples grouped by
-// track.
+// assembly merges the chunks of one segment into a single MP4 fragment for the download. A chunk is
+// a recorded moof and mdat pair with samples of one track. The fragment has a moof box with one trun
+// box per track, and an mdat box with the samples grouped by track.
 //
 // Chunks are merged for two reasons. When seeking, players such as ffmpeg read only one moof per
 // sidx reference, and the download has one reference per segment. Also, ffmpeg mishandles several
@@ -64,8 +64,9 @@ func assemblySize(t tally, trackCount, paramSetBytes int) int64 {
 	return t.mediaSegments*overheadPerFragment + t.samples*trunEntrySize + t.payloadBytes + t.keyframes*int64(paramSetBytes)
 }
 
-// read builds the assembly of the segment with index entry e from its chunks' headers, after any
-// silence that precedes them. It returns ErrDamaged if the chunks do not match the entry's counts.
+// read builds the assembly of the segment with index entry e from its chunks' headers. piece is the
+// segment's run, with its place in the download. Any silence that joinAudio has planned comes before
+// the recorded audio. read returns ErrDamaged if the chunks do not match the entry's counts.
 func (a *assembly) read(s *scanner, piece *downloadPiece, e *entry) error {
 	a.begin(piece)
 	a.addSilence(piece, e)
@@ -97,6 +98,7 @@ func (a *assembly) read(s *scanner, piece *downloadPiece, e *entry) error {
 		a.placeBare(piece)
 		return nil
 	}
+	// The size is that of the run up to and including this segment, minus that of the earlier segments.
 	a.size = piece.sizeOf(e.total()) - piece.sizeOf(e.priorCounts)
 	return a.buildHeader(piece, e)
 }
@@ -113,7 +115,7 @@ func (a *assembly) begin(p *downloadPiece) {
 }
 
 // addChunk adds a chunk whose samples are at the given offset in the media file. It reports whether
-// the chunk starts with a video keyframe. If the last argument is true, parameter sets are inserted
+// the chunk starts with a video keyframe. If insertParamSets is true, parameter sets are inserted
 // before such a keyframe.
 func (a *assembly) addChunk(c *scannedChunk, srcOffset int64, insertParamSets bool) (isKeyframe bool, err error) {
 	for i := range a.tracks {
@@ -198,6 +200,8 @@ func (t *assembledTrack) appendTraf(b []byte, piece *downloadPiece, dataOffset i
 		return append(b, make([]byte, trafBytes+entriesSize-boxHeaderSize)...), nil
 	}
 	outputTrack := t.mapping.track
+	// piece.shift moves the whole run to its time in the download. mapping.offset also moves the
+	// audio, so that it starts where the previous audio ends.
 	shift := ticksCeil(piece.shift, outputTrack.timescale) + t.mapping.offset
 	toOutputTime := func(dts int64) int64 { return rescale(dts, t.mapping.timescale, outputTrack.timescale) + shift }
 	outputDTS := toOutputTime(t.samples[0].dts)
@@ -226,8 +230,9 @@ func (t *assembledTrack) appendTraf(b []byte, piece *downloadPiece, dataOffset i
 		if s.hasParamSets {
 			size += uint32(len(piece.paramSets))
 		}
-		offset := rescale(int64(s.offset), t.mapping.timescale, outputTrack.timescale)
-		b = appendUint32s(b, uint32(duration), size, s.flags, uint32(int32(min(max(offset, math.MinInt32), math.MaxInt32))))
+		compositionOffset := rescale(int64(s.offset), t.mapping.timescale, outputTrack.timescale)
+		clampedOffset := int32(min(max(compositionOffset, math.MinInt32), math.MaxInt32))
+		b = appendUint32s(b, uint32(duration), size, s.flags, uint32(clampedOffset))
 	}
 	return b, nil
 }

@@ -110,7 +110,8 @@ func parseEntry(b []byte, i int, run *Run) (entry, error) {
 	if len(b) < entrySize || le.Uint32(b[entryCRC:]) != entryChecksum(b, i) {
 		return entry{}, fmt.Errorf("index of %s: checksum mismatch in entry %d: %w", run.Name, i, ErrDamaged)
 	}
-	// u64 and u32 return the nth 8-byte and 4-byte field; see the layout above.
+	// u64 and u32 return the nth 8-byte and 4-byte field; see the layout above. The 4-byte
+	// fields start at offset 80, and both kinds are counted from 0.
 	u64 := func(n int) int64 { return int64(le.Uint64(b[8*n:])) }
 	u32 := func(n int) int64 { return int64(le.Uint32(b[80+4*n:])) }
 	flags := u32(8)
@@ -136,6 +137,7 @@ func parseEntry(b []byte, i int, run *Run) (entry, error) {
 		e.counts.mediaSegments = 0
 	}
 	copy(e.SHA256[:], b[entryHash:])
+	// A run's first segment directly follows the init segment, and has no earlier segments to count.
 	isBadFirst := i == 0 && (e.Offset != run.InitSize || e.priorCounts != tally{})
 	if e.Number != run.First+uint64(i) || !e.inRange() || isBadFirst || e.Offset < run.InitSize {
 		return entry{}, fmt.Errorf("index of %s: invalid entry %d: %w", run.Name, i, ErrDamaged)
@@ -152,11 +154,13 @@ func (e *entry) inRange() bool {
 		abs(e.Start) <= maxValue && abs(e.minDTS) <= maxValue && abs(e.maxEnd) <= maxValue && e.minDTS <= e.maxEnd
 	// The size must fit in the 31 bits of a sidx reference.
 	offsetOK := within(e.Offset, maxValue) && within(e.Size, math.MaxInt32)
+	// Each chunk has at least one sample, and minChunk bytes of boxes. Only a gap has no chunks.
 	countsOK := within(e.counts.chunks, min(maxChunks, e.Size/minChunk)) &&
 		within(e.counts.samples, maxSamples) && e.counts.samples >= e.counts.chunks &&
 		within(e.counts.keyframes, e.counts.chunks) &&
 		within(e.counts.payloadBytes, e.Size-e.counts.chunks*minChunk) &&
 		(e.counts.chunks == 0) == (e.Size == 0)
+	// The earlier segments lie in the e.Offset bytes before this one.
 	priorOK := within(e.priorCounts.payloadBytes, e.Offset) &&
 		within(e.priorCounts.samples, e.Offset) &&
 		within(e.priorCounts.chunks, e.priorCounts.samples) &&

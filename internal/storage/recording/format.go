@@ -46,9 +46,9 @@ func (f Format) String() string {
 	return strings.Join(names, ", ")
 }
 
-// format returns the run's format. For a run of the fallback video, AAC stays zero and so matches
-// any configuration. A short dropout of the source therefore does not split a replay; see
-// isMutedIn.
+// format returns the run's format. The fallback video plays while the stream's source is
+// disconnected. For its runs, AAC stays zero and so matches any configuration. A short dropout of the
+// source therefore does not split a replay; see isMutedIn.
 func (r *Run) format() (f Format) {
 	for codec := range strings.SplitSeq(r.Codecs, ",") {
 		if family, _, _ := strings.Cut(codec, "."); family == "mp4a" || family == "opus" {
@@ -85,7 +85,7 @@ func (r *Run) aacConfig() (c AACConfig) {
 
 // downloadAudio returns the AAC configuration for a download of the given runs. That is the
 // configuration of the first AAC run from the stream's source. If all AAC runs are from the
-// fallback video, which plays while the source is disconnected, it is that of the first of them.
+// fallback video, it is that of the first of them.
 func (r *Recording) downloadAudio(runs []Run) (fallback AACConfig) {
 	for _, run := range runs {
 		c := run.aacConfig()
@@ -113,7 +113,8 @@ func matches[T comparable](a, b T) bool {
 	return a == b || a == zero || b == zero
 }
 
-// includes reports whether, for every track in o, f has the same codec and configuration.
+// includes reports whether, for every track in o, f has the same codec and configuration. Unlike
+// Fits, it is false if o has a track that f lacks.
 func (f Format) includes(o Format) bool {
 	return (o.Video == "" || o.Video == f.Video) && (o.Audio == "" || o.Audio == f.Audio) && matches(f.AAC, o.AAC)
 }
@@ -163,7 +164,7 @@ func (r *Recording) SourceDuration(excluded Format) (d time.Duration) {
 	return d
 }
 
-// selects reports whether a section with this format includes a run. The last argument lists the
+// selects reports whether a Section with this format includes a run. mainRuns lists the
 // runs of the main rendition. A run of another rendition is included if the main rendition is
 // included at that run's first segment.
 func (f Format) selects(run *Run, mainRuns []Run) bool {

@@ -16,12 +16,12 @@ const (
 	tfhdFlags       = 0x000020
 	tfhdBaseIsMoof  = 0x020000
 
-	trunDataOffset = 0x000001
+	trunDataOffset = 0x000001 // the box has the position of the samples' data
 	trunFirstFlags = 0x000004
 	trunDuration   = 0x000100
 	trunSize       = 0x000200
 	trunFlags      = 0x000400
-	trunOffset     = 0x000800
+	trunOffset     = 0x000800 // each sample has a composition offset
 
 	nonSync           = 0x010000
 	independentSample = 0x02000000 // sample_depends_on 2
@@ -30,7 +30,7 @@ const (
 // Size limits in bytes. The smallest chunk is a moof with its required boxes and an empty mdat.
 // maxMoof is far larger than the moof of one video frame or of 100 ms of audio.
 const (
-	minMoof  = boxHeaderSize + 16 + boxHeaderSize + 16 + 20 + 20
+	minMoof  = boxHeaderSize + 16 + boxHeaderSize + 16 + 20 + 20 // moof, mfhd, traf, tfhd, tfdt, trun
 	minChunk = minMoof + boxHeaderSize
 	maxMoof  = 64 << 10
 )
@@ -156,8 +156,9 @@ func (f *fragment) parseTrun(b []byte, moofSize int) error {
 	u32 := binary.BigEndian.Uint32
 	f.trunFields = u32(b[8:]) & 0xffffff
 	count := u32(b[12:])
-	// Require a data offset that points just past the mdat header, and a plausible sample count.
-	if f.trunFields&trunDataOffset == 0 || count == 0 || count > maxMoof || u32(b[16:]) != uint32(moofSize+boxHeaderSize) {
+	// maxMoof is a size in bytes, but also serves as a generous limit on the number of samples.
+	dataFollowsMdatHeader := f.trunFields&trunDataOffset != 0 && u32(b[16:]) == uint32(moofSize+boxHeaderSize)
+	if !dataFollowsMdatHeader || count == 0 || count > maxMoof {
 		return errLayout
 	}
 	f.samples, f.sampleTable = int(count), b[20:]

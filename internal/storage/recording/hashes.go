@@ -24,8 +24,9 @@ import (
 
 // HashCacheFile is the name of a cache file in a recording's directory. Players use SHA-256 hashes
 // to verify segments from peers. The index has the hash of each stored segment, but some segments
-// are served in another form: merged, retimed or converted to MPEG-TS. This file caches the hashes
-// of those forms. It may be missing or damaged.
+// are served in another form: merged (the segments from one keyframe to the next as one file),
+// retimed (so that a trimmed replay starts at time 0) or converted to MPEG-TS. This file caches the
+// hashes of those forms. It may be missing or damaged.
 //
 // Each record consists of a key, the hash, and a CRC-32C of both. The key is derived from the
 // stored segments' hashes and from the transformation (see Merged.cacheKey), so a record never goes
@@ -35,6 +36,9 @@ const HashCacheFile = "merged.sha256"
 const hashRecordSize = 2*sha256.Size + crc32.Size
 
 type digest = [sha256.Size]byte
+
+// noShift is the shift of media that is served with its recorded times.
+const noShift time.Duration = 0
 
 // cacheKey returns the HashCacheFile key for m as it is served. When m is served, shift is
 // subtracted from its decode times, and the media is converted to MPEG-TS if Run.UsesTS is true.
@@ -100,23 +104,23 @@ type Hasher struct {
 // hashState holds the hashes in memory. All Hashers of a recording and of its sections share one
 // hashState, which is garbage-collected when no Hasher uses it.
 type hashState struct {
-	cached   func() map[digest]digest // reads HashCacheFile once
+	cached   func() map[digest]digest // the hashes in HashCacheFile by cache key; reads the file once
 	computed sync.Map                 // hashes computed after the file was read, by cache key
 	flights  singleflight.Group
 }
 
 // Hasher returns a Hasher for the recording.
 func (r *Recording) Hasher() *Hasher {
-	parent := r.Whole()
-	parent.mu.Lock()
-	defer parent.mu.Unlock()
-	state := parent.hasher.Value()
+	whole := r.Whole() // r itself, unless r is a section (a trimmed view) of a recording
+	whole.mu.Lock()
+	defer whole.mu.Unlock()
+	state := whole.hasher.Value()
 	if state == nil {
 		state = &hashState{cached: sync.OnceValue(func() map[digest]digest {
-			b, _ := os.ReadFile(filepath.Join(parent.dir, HashCacheFile))
+			b, _ := os.ReadFile(filepath.Join(whole.dir, HashCacheFile))
 			return parseHashCache(b)
 		})}
-		parent.hasher = weak.Make(state)
+		whole.hasher = weak.Make(state)
 	}
 	return &Hasher{r, state}
 }
@@ -178,7 +182,7 @@ type runningHash struct {
 func (h *runningHash) add(s RunSegment, segmentHash hash.Hash, file io.ReaderAt) {
 	if s.Run.UsesTS() && s.Size > 0 {
 		if sum, err := hashOf(s.Run, io.NewSectionReader(file, s.Offset, s.Size)); err == nil {
-			cacheHash(h.dir, Merged{s}.cacheKey(0), sum)
+			cacheHash(h.dir, Merged{s}.cacheKey(noShift), sum)
 		}
 		return
 	}
@@ -197,7 +201,7 @@ func (h *runningHash) add(s RunSegment, segmentHash hash.Hash, file io.ReaderAt)
 // flush caches the hash of the segments collected so far, if there are several, and starts over.
 func (h *runningHash) flush() {
 	if len(h.segments) > 1 {
-		cacheHash(h.dir, h.segments.cacheKey(0), digest(h.state.Sum(nil)))
+		cacheHash(h.dir, h.segments.cacheKey(noShift), digest(h.state.Sum(nil)))
 	}
 	h.segments = h.segments[:0]
 }

@@ -50,23 +50,25 @@ func (r *Recording) joinAudio(m *MP4) error {
 	if first < 0 || !m.hasJoins() {
 		return nil
 	}
-	source := &m.pieces[first] // whose codec a piece without audio borrows
+	// A piece without audio gets a silent track, with the codec of the latest piece that has audio.
+	// Before the first such piece, that one's codec is used.
+	codecPiece := &m.pieces[first]
 	var joiner audioJoiner
 	for i := range m.pieces {
 		p := &m.pieces[i]
 		var span audioSpan
 		if p.audio() != nil {
-			source = p
+			codecPiece = p
 			var err error
 			if span, err = r.audioSpanOf(p); err != nil {
 				return err
 			}
 		} else {
-			borrowed := *source.audio()
+			borrowed := *codecPiece.audio()
 			borrowed.id = 0 // no chunk has this ID
 			p.mappings = append(p.mappings, borrowed)
 		}
-		if err := joiner.add(p, span, source.init); err != nil {
+		if err := joiner.add(p, span, codecPiece.init); err != nil {
 			return fmt.Errorf("%s: %w", p.run.Name, err)
 		}
 	}
@@ -90,17 +92,20 @@ type audioJoiner struct {
 	end      int64                  // of the audio so far, in the download's audio timescale
 	codecs   map[uint32]media.Codec // by sample_description_index
 
-	fillsLongHoles bool // the codec is Opus, whose longest packets can fill hours
+	// fillsLongHoles is set for a language (an interpreter's audio), which may be missing for hours.
+	// Its codec is Opus, whose silent packets can be made longer.
+	fillsLongHoles bool
 }
 
 // add places the next piece's audio, by setting its time offset and the silence that precedes it.
 // span is the period that the piece's audio covers, and the init segment describes its codec. Two
 // timescales are in use: span is in the recorded one (audio.timescale), and j.end, shift and
-// audio.offset are in the download's (timescale).
+// audio.offset are in downloadTimescale.
 func (j *audioJoiner) add(p *downloadPiece, span audioSpan, init []byte) error {
 	audio := p.audio()
-	timescale := audio.track.timescale
-	shift := ticksCeil(p.shift, timescale)
+	downloadTimescale := audio.track.timescale
+	shift := ticksCeil(p.shift, downloadTimescale)
+	// span.segments counts the segments up to the first one with audio. They share the silence.
 	hasAudio := span.segments > 0
 	if !hasAudio {
 		// Treat the piece's audio as empty and placed at its end, so that silence fills the whole
@@ -120,15 +125,18 @@ func (j *audioJoiner) add(p *downloadPiece, span audioSpan, init []byte) error {
 		if err != nil {
 			return err
 		}
-		hole := span.start - rescale(j.end-shift, timescale, audio.timescale)
+		// Subtracting shift turns a time in the download into a time on the piece's recorded clock.
+		previousEnd := rescale(j.end-shift, downloadTimescale, audio.timescale)
+		hole := span.start - previousEnd
 		s := j.planSilence(codec, audio.timescale, hole, span)
 		if j.canInsert(&s) {
 			p.silence = s
-			audio.offset = j.end - shift - rescale(s.start, audio.timescale, timescale)
+			// Move the silence and the audio together, so that the silence starts exactly at j.end.
+			audio.offset = j.end - shift - rescale(s.start, audio.timescale, downloadTimescale)
 		}
 	}
 	j.previous, j.hadAudio = p, hasAudio
-	j.end = rescale(span.end, audio.timescale, timescale) + shift + audio.offset
+	j.end = rescale(span.end, audio.timescale, downloadTimescale) + shift + audio.offset
 	return nil
 }
 

@@ -103,6 +103,7 @@ type placedLanguage struct {
 // missing, and where each segment plays.
 func (r *Recording) placeLanguage(download *MP4, id media.RenditionID) (*placedLanguage, error) {
 	whole := r.Whole()
+	// A run that is only partly covered has no files of its own, so the view reads it through files.
 	files := sectionFiles{parent: whole, cuts: map[string]*runCut{}}
 	placed := &placedLanguage{id: id, view: &Recording{dir: r.dir, remote: files, parent: whole, section: r.section}}
 	runs := whole.Runs(id)
@@ -179,7 +180,8 @@ func EraseLanguage(dir string, id media.RenditionID) (erased bool, err error) {
 	if err != nil {
 		return false, err
 	}
-	// In reverse order, a run's media goes before its index, so that it never exists without one.
+	// The files are sorted by name. Going backwards removes a run's media (.mp4) before its index
+	// (.idx), so that media never exists without an index.
 	for _, f := range slices.Backward(files) {
 		if !strings.HasPrefix(f.Name(), string(id)+"-") && f.Name() != SampleCacheFile(id) {
 			continue

@@ -43,7 +43,7 @@ func (r *Recording) WithLanguages(m *MP4) (*MP4, error) {
 	if m.progressive == nil {
 		return m, nil
 	}
-	extended, p := *m, *m.progressive
+	extended, p := *m, *m.progressive // copies, because m is immutable
 	extended.progressive = &p
 	mediaSize := m.size - p.headerSize
 	for _, id := range r.languageIDs() {
@@ -99,6 +99,8 @@ func (p *placedLanguage) plan(download *MP4) (*MP4, error) {
 		if piece.segmentCount == 0 {
 			continue
 		}
+		// Give the run the time shift of the main rendition's run that it accompanies. piece.start and
+		// maxEnd are recorded times, and begin and end are the same times in the download.
 		piece.shift = p.shifts[i]
 		piece.begin, piece.end = piece.shift+piece.start, piece.shift+piece.last.maxEnd
 		m.duration = max(m.duration, piece.end)
@@ -132,6 +134,8 @@ func (p *placedLanguage) plan(download *MP4) (*MP4, error) {
 // has six frames of equal size (RFC 6716, section 3.2.5).
 func lengthenOpus(s silence) silence {
 	const frames, codeForFrameCount = 6, 3
+	// Byte 0 describes the packet, and its code 3 means that a frame count follows. The rest of
+	// s.frame is the data of the one frame.
 	header := []byte{s.frame[0] | codeForFrameCount, frames}
 	s.frame = append(header, bytes.Repeat(s.frame[1:], frames)...)
 	s.frameTicks *= frames
@@ -159,7 +163,7 @@ func (l *languageTrack) packedCode() (packed uint16) {
 		letters = base.ISO3()
 	}
 	for i := range len(letters) {
-		packed = packed<<5 | uint16(letters[i]-0x60)
+		packed = packed<<5 | uint16(letters[i]-0x60) // 'a' is 1
 	}
 	return packed
 }
@@ -177,11 +181,11 @@ func (l *languageTrack) label(trak []byte, id uint32) ([]byte, error) {
 			binary.BigEndian.PutUint32(data[at:], id)
 			data[boxHeaderSize+3] &^= 1 // clear track_enabled, so that players start with the original
 		case "/mdia":
-			return nil, nil
+			return nil, nil // makes rewriteBox descend into the box
 		case "/mdia/mdhd": // it ends with the language and two unused bytes
 			binary.BigEndian.PutUint16(data[len(data)-4:], l.packedCode())
 		case "/mdia/hdlr":
-			data = append(data, l.tagBox()...)
+			data = append(data, l.tagBox()...) // the elng box follows hdlr
 		}
 		return data, nil
 	})

@@ -90,7 +90,9 @@ func groupByInit(all []Listing) map[Name][]runPrefix {
 			continue
 		}
 		key := all[i].Run.name()
-		key.Piece = 0 // the rest of the name identifies the init segment
+		// Name.Piece and Run.Piece are not of type Piece. They are a number that distinguishes the runs
+		// of one init segment. The rest of the name identifies that init segment.
+		key.Piece = 0
 		groups[key] = append(groups[key], runPrefix{Listing: &all[i], count: len(all[i].entries)})
 	}
 	return groups
@@ -106,7 +108,7 @@ type runPrefix struct {
 // end returns the media sequence number after the prefix.
 func (r *runPrefix) end() uint64 { return r.Run.First + uint64(r.count) }
 
-// bytes returns the size of the run's media, starting at the given segment position.
+// bytes returns the size of the prefix's media from entries[from] on.
 func (r *runPrefix) bytes(from int) int64 { return r.entries[r.count-1].end() - r.entries[from].Offset }
 
 // planForInit plans the merge for the runs that share one init segment.
@@ -175,9 +177,9 @@ func resolveConflict(local, remote *runPrefix) {
 	}
 }
 
-// addMissing adds pieces for those segments of the remote run that no local run has. The map holds
-// the numbers of the segments in earlier pieces. addMissing skips those segments and updates the
-// map.
+// addMissing adds pieces for those segments of the remote run that no local run has. planned holds
+// the numbers of the segments in earlier pieces. addMissing skips those segments, and adds the new
+// pieces' segments to planned.
 func (m *MergePlan) addMissing(local []runPrefix, remote *runPrefix, planned map[uint64]bool) {
 	covered := func(number uint64) bool {
 		hasNumber := func(prefix runPrefix) bool { return number >= prefix.Run.First && number < prefix.end() }

@@ -36,8 +36,9 @@ func (s *RunSegment) Follows(previous *RunSegment) bool {
 	return s.Run.Epoch == previous.Run.Epoch && s.Run.Index == previous.Run.Index
 }
 
-// endsAt reports whether s ends at the given decode time. A run that began after a gap keeps its
-// Discontinuity flag once the gap has been filled, so only the times show that nothing is missing.
+// endsAt reports whether s ends at the given decode time. A run that began after missing segments
+// keeps its Discontinuity flag even when those have been copied from another node. Only the times
+// then show that nothing is missing.
 func (s *Segment) endsAt(t time.Duration) bool {
 	return (s.Start + s.Duration - t).Abs() < time.Millisecond
 }

@@ -20,7 +20,7 @@ type outTrack struct {
 	handler   string
 	timescale uint32
 	template  trackInit // from the first run that has the track
-	entries   [][]byte  // the distinct sample entries of all runs
+	entries   [][]byte  // the distinct sample entries (codec configurations in stsd) of all runs
 }
 
 // index returns the track's position in movie.tracks.
@@ -41,9 +41,9 @@ func (m *movie) hasVideo() bool {
 	return slices.ContainsFunc(m.tracks, func(t *outTrack) bool { return t.handler == videoHandler })
 }
 
-// addInit merges the next run's init segment into the movie, and maps each of the run's tracks to a
-// track and sample entry of the movie. The movie has one track per handler type. If mute is set,
-// the run's audio is mapped to mutedTrack.
+// addInit merges the init segment of the next run (a recorded file) into the movie, and maps each of
+// the run's tracks to a track and sample entry of the movie. The movie has one track per handler
+// type. If mute is set, the run's audio is mapped to mutedTrack.
 func (m *movie) addInit(parsed *movieInit, mute bool) ([]trackMapping, error) {
 	if m.ftyp == nil {
 		m.ftyp, m.mvhd, m.timescale = bytes.Clone(parsed.ftyp), bytes.Clone(parsed.mvhd), parsed.timescale
@@ -100,7 +100,7 @@ func (t *outTrack) ensureEntry(entry []byte) int {
 type trackMapping struct {
 	id          uint32 // the recorded track ID
 	track       *outTrack
-	description uint32 // sample_description_index
+	description uint32 // sample_description_index: the run's entry in track.entries, from 1
 	timescale   uint32 // the recorded timescale
 	paramSets   []byte // parameter sets in sample format; nil unless H.264 or H.265
 	offset      int64  // added to decode times, in the download's timescale; see joinAudio
@@ -259,6 +259,7 @@ func ticksCeil(d time.Duration, timescale uint32) int64 {
 	if rest < 0 {
 		seconds, rest = seconds-1, rest+second
 	}
+	// Convert the whole seconds and the rest separately, so that the product does not overflow.
 	if seconds > math.MaxInt64/4/ts || seconds < -math.MaxInt64/4/ts {
 		return 0 // out of range for any real recording
 	}

@@ -46,11 +46,11 @@ func (m *movieInit) read(b []byte) error {
 	if err != nil {
 		return err
 	}
-	parts, err := parseBoxes(moov.body())
+	moovChildren, err := parseBoxes(moov.body())
 	if err != nil {
 		return err
 	}
-	mvhd, err := childBox(parts, "mvhd")
+	mvhd, err := childBox(moovChildren, "mvhd")
 	if err != nil {
 		return err
 	}
@@ -58,15 +58,15 @@ func (m *movieInit) read(b []byte) error {
 	if m.timescale, err = parseTimescale(mvhd); err != nil {
 		return err
 	}
-	mvex, err := childBox(parts, "mvex")
+	mvex, err := childBox(moovChildren, "mvex")
 	if err != nil {
 		return err
 	}
-	for _, piece := range parts {
-		if piece.name != "trak" {
+	for _, child := range moovChildren {
+		if child.name != "trak" {
 			continue
 		}
-		t, err := parseTrak(piece)
+		t, err := parseTrak(child)
 		if err != nil {
 			return err
 		}

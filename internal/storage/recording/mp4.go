@@ -33,12 +33,13 @@ type MP4 struct {
 	isDeleted   func() bool  // nil unless the file is a language
 }
 
-// downloadPiece is a run and its place within a download. It is unrelated to Piece.
+// downloadPiece is a run (a recorded file of consecutive segments) and its place within a download.
+// It is unrelated to Piece.
 type downloadPiece struct {
 	run          Run
 	segmentCount int            // number of segments
 	last         entry          // the run's last index entry
-	start        time.Duration  // decode time of the first segment, as recorded
+	start        time.Duration  // decode time of the first segment, as recorded; see also begin
 	init         []byte         // the run's init segment
 	mappings     []trackMapping // one per track
 	silence      silence        // fills the hole before the run's audio
@@ -50,7 +51,7 @@ type downloadPiece struct {
 	size          int64         // bytes that the segments take up in the download
 	firstSequence int64         // sequence number of the first fragment
 	shift         time.Duration // added to decode times
-	begin         time.Duration // start time within the download
+	begin         time.Duration // start time within the download, after the shift
 	end           time.Duration // start time of the next piece; for the last piece, its end time
 
 	segmentsPerRef int // segments per sidx reference
@@ -170,10 +171,13 @@ func (m *MP4) layOutTimes() error {
 		} else {
 			p.shift = m.duration - p.last.minDTS
 		}
+		// The last entry's minDTS and maxEnd cover the whole run, and all of its tracks.
 		p.begin, p.end = p.shift+p.last.minDTS, p.shift+p.last.maxEnd
 		if i > 0 {
+			// Another replica may store these two pieces as one run. Use the segment's start as the
+			// boundary, as that replica does, so that both produce the same download.
 			if p.continues(&m.pieces[i-1]) {
-				p.begin = p.shift + p.start // match a replica that stores both pieces as one run
+				p.begin = p.shift + p.start
 			}
 			m.pieces[i-1].end = p.begin
 		}
@@ -266,6 +270,7 @@ func (m *MP4) mediaOffset() int64 {
 	if m.sidx == nil { // an MP3 download has no sidx boxes
 		return int64(len(m.head))
 	}
+	// The media follows the head, the first sidx box and the other sidx boxes.
 	return int64(len(m.head)) + m.sidx[0].size() + m.sidx[0].followingSize
 }
 

@@ -74,15 +74,16 @@ func (pw *PieceWriter) Finish(dir string) error {
 	return pw.finish(dir, func(int64) error { return nil })
 }
 
-// finish is like Finish, and calls step with the size of each segment that it has verified.
-func (pw *PieceWriter) finish(dir string, step func(int64) error) error {
+// finish is like Finish, and calls onVerified with the size of each segment that it has verified.
+func (pw *PieceWriter) finish(dir string, onVerified func(int64) error) error {
 	name := pw.piece.Run.Name
 	path := filepath.Join(pw.staging, name)
-	err := pw.writeIndex(path+indexExt, step)
+	err := pw.writeIndex(path+indexExt, onVerified)
 	err = errors.Join(err, pw.file.Close())
 	if err == nil {
 		if err = os.MkdirAll(dir, 0o750); err == nil {
-			// An existing file of this name starts with the same bytes, so it is safe to replace.
+			// Runs of the same name have the same bytes on every node (see Name), so an existing
+			// file is safe to replace.
 			err = os.Rename(path+mediaExt, filepath.Join(dir, name+mediaExt))
 		}
 		if err == nil {
@@ -114,7 +115,7 @@ func removeIfExists(path string) error {
 }
 
 // writeIndex verifies the received media and writes its index to path.
-func (pw *PieceWriter) writeIndex(path string, step func(int64) error) (err error) {
+func (pw *PieceWriter) writeIndex(path string, onVerified func(int64) error) (err error) {
 	piece := pw.piece
 	if pw.receivedBytes != piece.Bytes() {
 		return fmt.Errorf("received %d of %d bytes: %w", pw.receivedBytes, piece.Bytes(), ErrDamaged)
@@ -149,7 +150,7 @@ func (pw *PieceWriter) writeIndex(path string, step func(int64) error) (err erro
 		if err := w.writeEntry(&e); err != nil {
 			return err
 		}
-		if err := step(e.Size); err != nil {
+		if err := onVerified(e.Size); err != nil {
 			return err
 		}
 	}

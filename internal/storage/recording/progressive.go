@@ -48,12 +48,14 @@ func (r *Recording) ProgressiveMP4(id media.RenditionID) (*MP4, error) {
 	return r.progressiveOf(id, fragmented)
 }
 
+// progressiveOf plans the progressive MP4 with the same samples as a fragmented one.
 func (r *Recording) progressiveOf(id media.RenditionID, fragmented *MP4) (*MP4, error) {
 	pieces, mediaSize := fragmented.barePieces()
-	last := &pieces[len(pieces)-1]
+	lastPiece := &pieces[len(pieces)-1]
+	segmentsBeforeLastPiece := lastPiece.firstSequence - 1 // firstSequence counts from 1
 	p := &progressive{
 		headerSize: fragmented.maxProgressiveHeader(),
-		segments:   last.firstSequence - 1 + last.last.total().mediaSegments,
+		segments:   segmentsBeforeLastPiece + lastPiece.last.total().mediaSegments,
 		tables:     r.sampleTablesOf(id, fragmented),
 	}
 	if p.segments == 0 {
@@ -96,6 +98,8 @@ func (m *MP4) maxProgressiveHeader() int64 {
 		perSample   = repeatedEntrySize + 4 // stts and stsz
 		perKeyframe = 4                     // stss
 	)
+	// In these tables, a chunk is one track's samples of one segment. total.chunks instead counts the
+	// recorded chunks (moof and mdat pairs), which are much smaller.
 	var total tally
 	for i := range m.pieces {
 		p := &m.pieces[i]
@@ -134,7 +138,8 @@ func (r *Reader) Prepare(ctx context.Context) error {
 	return r.mp4.progressive.tables.build(ctx, r.mp4)
 }
 
-// headerReader reads a progressive MP4's header.
+// headerReader reads a progressive MP4's header. Each part of the header is bytes in memory, zeros,
+// or a block of a sample table. Such blocks are too large to keep, and are encoded when they are read.
 type headerReader struct {
 	parts   headerParts
 	offsets []int64 // of each part
@@ -173,13 +178,14 @@ func (h *headerReader) readAt(p []byte, offset int64) (int, error) {
 	switch {
 	case part.data != nil:
 		return copy(p, part.data[offset:]), nil
-	case part.track == nil:
+	case part.track == nil: // padding
 		zeros := p[:min(int64(len(p)), part.size-offset)]
 		clear(zeros)
 		return len(zeros), nil
 	}
 	if h.encoded != part {
-		h.encoded = nil
+		h.encoded = nil // in case the encoding fails
+		// A language's blocks come from its own MP4, and so need another source.
 		if h.source == nil || h.source.files.mp4 != part.mp4 {
 			h.close()
 			h.source = part.mp4.openSamples()

@@ -20,6 +20,7 @@ type headerPart struct {
 	size int64
 	data []byte
 
+	// The remaining fields identify the block of a long table.
 	mp4   *MP4 // has the track
 	track *outTrack
 	table longTable
@@ -75,7 +76,9 @@ func (m *MP4) progressiveHeader() (headerParts, error) {
 
 // padding returns free boxes of the given total size, which must be at least boxHeaderSize.
 func padding(size int64) (parts headerParts) {
-	const step = 8 << 20 // GStreamer refuses a box above 32 MiB, except mdat
+	// GStreamer refuses a box above 32 MiB, except mdat. Split off a box only while more than two
+	// steps remain, so that the last box is never too small for its header.
+	const step = 8 << 20
 	for size > 0 {
 		boxSize := size
 		if size > 2*step {
@@ -119,7 +122,8 @@ func (m *MP4) progressiveMoov() (headerParts, error) {
 	return nest("moov", literal(mvhd), traks, literal(m.progressive.userData)), nil
 }
 
-// progressiveTracks returns the movie's own tracks, and then those of its languages.
+// progressiveTracks returns the movie's own tracks, and then those of its languages. A language is an
+// interpreter's audio, which is planned as an MP4 of its own with one track.
 func (m *MP4) progressiveTracks() (tracks []*progressiveTrack) {
 	add := func(source *MP4, track *outTrack, l *languageTrack) {
 		tracks = append(tracks, &progressiveTrack{
@@ -234,7 +238,8 @@ func (t *progressiveTrack) mediaOffset() int64 {
 	return t.mp4.mediaOffset() + t.language.offset
 }
 
-// firstPTS returns the track's first presentation time that an edit list can express.
+// firstPTS returns the track's first presentation time, but no earlier than its first decode time.
+// An edit list counts from that decode time, and cannot express an earlier start.
 func (t *progressiveTrack) firstPTS() int64 { return max(t.clock.firstPTS, t.clock.firstDTS) }
 
 // start is like firstPTS, but returns a duration.
@@ -272,7 +277,7 @@ func (t *progressiveTrack) convert(b box, edit trackEdit) (headerParts, error) {
 		return nest(b.name, contents), nil
 	case "tkhd":
 		tkhd, err := withDuration(b, edit.delay+edit.duration)
-		return literal(append(tkhd, edit.box()...)), err
+		return literal(append(tkhd, edit.box()...)), err // the edts box follows tkhd
 	case "mdhd":
 		mdhd, err := withDuration(b, t.clock.lastDTS+t.clock.lastDuration-t.clock.firstDTS)
 		return literal(mdhd), err
@@ -285,6 +290,7 @@ func (t *progressiveTrack) convert(b box, edit trackEdit) (headerParts, error) {
 
 // timeTables returns the stts box, and the ctts and stss boxes if the track needs them.
 func (t *progressiveTrack) timeTables() headerParts {
+	// A sample's duration enters the long table only with the next sample, so the last one is missing.
 	lastDuration := literal(appendRepeated(nil, uint32(t.clock.lastDuration)))
 	tables := tableBox("stts", 0, repeatedEntrySize, append(t.longTable(durationTable), lastDuration...))
 	if t.clock.hasOffsets {

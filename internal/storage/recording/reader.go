@@ -22,7 +22,7 @@ type Reader struct {
 
 	language *Reader // nil until a language's samples are read
 
-	// The current piece.
+	// The current piece, which is one recorded file (run) of the download.
 	piece *downloadPiece
 	index *index
 	file  Media
@@ -132,6 +132,8 @@ func (r *Reader) readSome(p []byte) (int, error) {
 
 // readSegment reads at an offset in the current segment.
 func (r *Reader) readSegment(p []byte, offset int64) (int, error) {
+	// The segment consists of its generated head, and then the samples of each chunk. A chunk is
+	// either generated silence, or a range of the media file that parameter sets may precede.
 	a := &r.assembly
 	if offset < int64(len(a.head)) {
 		return copy(p, a.head[offset:]), nil
@@ -177,6 +179,7 @@ func (r *Reader) readSidx(p []byte, s *sidx, offset int64) (int, error) {
 	}
 	offset -= sidxHeaderSize
 	reference := int(offset / sidxReferenceSize)
+	// The piece has the references [first, last). s.append counts them from the piece's first one.
 	piece, first, last := s.locate(r.mp4.pieces, reference)
 	if err := r.openPiece(piece); err != nil {
 		return 0, err
@@ -246,7 +249,7 @@ func (r *Reader) seekSegment(offset int64) error {
 		}
 		r.segmentOffset = piece.offsetOf(&e)
 		if offset < r.segmentOffset || offset >= r.segmentOffset+r.assembly.size {
-			break
+			break // the index is inconsistent
 		}
 		r.segmentIndex, r.chunkIndex = i, 0
 		return nil

@@ -25,7 +25,8 @@ type Recording struct {
 	withoutSampleCache bool                         // see Options
 	isLanguageDeleted  func(media.RenditionID) bool // may be nil
 
-	// parent is the whole recording if this is a section. A section's runs never change.
+	// parent is the whole recording if this is a section, which is a view of only some of the
+	// segments. A section's runs (files of consecutive segments) never change.
 	parent        *Recording
 	section       Section
 	shift         time.Duration // subtracted from decode times, so that a trimmed replay starts at 0
@@ -33,7 +34,7 @@ type Recording struct {
 
 	// isConcat is set for the result of Concat, which has no directory. Its runs never change either.
 	isConcat       bool
-	borrowedCaches []sampleCache // of the recordings that it reads
+	borrowedCaches []sampleCache // the sample caches of the recordings that Concat has joined
 
 	mu         sync.Mutex
 	headers    map[string]Run // cached headers, by name
@@ -41,9 +42,10 @@ type Recording struct {
 	dirModTime time.Time      // the directory's modification time when it was last listed
 	listedAt   time.Time      // when it was last listed
 	hasher     weak.Pointer[hashState]
-	audioSpans map[string]cachedSpan // by the run's name, also in sections
+	// The following caches are kept in the whole recording, and also serve its sections.
+	audioSpans map[string]cachedSpan // by the run's name
 
-	sampleTables map[media.RenditionID]*sampleTables // of the latest progressive MP4, also of a section
+	sampleTables map[media.RenditionID]*sampleTables // of the latest progressive MP4
 }
 
 // Open opens the recording in dir, and fails if the directory or an index cannot be read. It ignores
@@ -158,8 +160,8 @@ func listRuns(dir string) ([]Name, error) {
 }
 
 // compareRuns orders runs by name, except that runs with the same init segment are ordered by their
-// first segment. The piece number is not reliable for that, because a piece that was added later
-// may hold earlier media.
+// first segment. Their names differ only in the number Piece, which is not reliable for that: a run
+// that was added later may hold earlier media.
 func compareRuns(a, b Run) int {
 	n, o := a.name(), b.name()
 	n.Piece, o.Piece = 0, 0

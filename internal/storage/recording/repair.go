@@ -235,7 +235,8 @@ const (
 	forcedCutAfter = 2400 * time.Millisecond
 )
 
-// recover groups the complete chunks after the last entry into segments and indexes them.
+// recover groups the complete chunks after the last entry into segments and indexes them. A chunk is
+// a moof and mdat pair with samples of one track.
 func (w *Writer) recover(s *scanner, mediaSize int64) error {
 	var current recoveredSegment
 	finish := func() error {
@@ -279,10 +280,10 @@ func (w *Writer) hashEntry(e *entry) error {
 
 // recoveredSegment is a segment being rebuilt from chunks.
 type recoveredSegment struct {
-	partial         entry
-	hasVideo        bool // has a video chunk
-	start, duration time.Duration
-	independent     bool
+	partial         entry         // only the offset, size, counts, minDTS and maxEnd are set
+	hasVideo        bool          // has a video chunk
+	start, duration time.Duration // of the video, or of the audio if there is no video
+	independent     bool          // starts with a keyframe
 }
 
 // endsBefore reports whether the segment must end before chunk c.
@@ -319,7 +320,7 @@ func (s *recoveredSegment) addChunk(c *trackChunk, offset int64) {
 	s.partial.Size += c.size
 }
 
-// entry returns the segment's index entry. The last argument is true for the first segment of the
+// entry returns the segment's index entry. isFirst is true for the first segment of the
 // run.
 func (s *recoveredSegment) entry(run *Run, number uint64, isFirst bool) entry {
 	e := s.partial

@@ -60,7 +60,7 @@ func (e *entry) allowsTime(dts int64, m *trackMapping) bool {
 }
 
 // salvage returns the encoding of the samples that can be read from the current segment, which is
-// damaged. The result is not nil.
+// damaged. The result may be empty but is not nil, because nil means that a segment was not salvaged.
 func (s *sampleSource) salvage() ([]byte, error) {
 	chunks, err := readableChunks(s.files.file, s.files.piece, &s.entry)
 	if err != nil && !errors.Is(err, ErrDamaged) { // a truncated file has no samples here
@@ -87,9 +87,11 @@ func (r *Reader) assemble(e *entry) error {
 	if p == nil {
 		return r.assembly.read(&r.scan, r.piece, e)
 	}
-	// This is the segment's number in the download, as sampleSource counts them.
+	// This is the segment's number in the download, counted from 0 and without gaps. firstSequence
+	// counts the same segments from 1.
 	number := r.piece.firstSequence - 1 + e.priorCounts.mediaSegments
-	// The media must match the tables, even if the segment has been repaired since they were built.
+	// If the sample tables were built from the damaged segment, the bytes must match them. Such a
+	// segment is therefore salvaged again, even if it has been repaired since.
 	if !p.tables.isSalvaged(number) {
 		err := r.assembly.read(&r.scan, r.piece, e)
 		if !errors.Is(err, ErrDamaged) {
@@ -101,6 +103,7 @@ func (r *Reader) assemble(e *entry) error {
 		return err
 	}
 	a := &r.assembly
+	// Put the whole segment in head, which the Reader sends from memory.
 	a.head, a.chunks, a.size = data, a.chunks[:0], int64(len(data))
 	return nil
 }
@@ -125,7 +128,9 @@ func (r *Reader) salvageSegment(number int64, e *entry) ([]byte, error) {
 	data := make([]byte, r.piece.sizeOf(e.total())-r.piece.sizeOf(e.priorCounts))
 	rest := data
 	for _, track := range source.segment.tracks {
-		for _, silence := range track.chunks { // it precedes the recorded samples
+		// After load, a track's only chunk is any silence that the download inserts. Its frames are the
+		// first of track.samples, so the loop below steps over these bytes.
+		for _, silence := range track.chunks {
 			copy(rest, silence.generated)
 		}
 		payloads := payloadsByTime(chunks, track.mapping.id)

@@ -95,7 +95,8 @@ func isSampleRecord(b []byte) bool {
 type recordLocation struct {
 	offset int64
 	size   int
-	// borrowed is the cache that has the record, unless that is the recording's own.
+	// borrowed is another recording's cache that has the record, as for the result of Concat. It is
+	// noSampleCache if the record is in the recording's own cache.
 	borrowed sampleCache
 
 	salvaged []byte // if not nil, the encoded samples of a damaged segment, which replace the record
@@ -143,7 +144,7 @@ func OpenWithoutSampleCache(dir string) (*Recording, error) {
 	return OpenWith(dir, Options{WithoutSampleCache: true})
 }
 
-// CreateWithoutSampleCache is to Create what OpenWithoutSampleCache is to Open.
+// CreateWithoutSampleCache is like Create, but the Writer writes no sample cache.
 func CreateWithoutSampleCache(dir string, run Run, init []byte) (*Writer, error) {
 	return createRun(dir, run, init, noSampleCache)
 }

@@ -9,8 +9,9 @@ import (
 )
 
 // sampleSource reads the samples of a download's segments, from the sample cache or else from the
-// media. It numbers the segments from 0, without gaps, so the numbers do not depend on how a replica
-// splits them into runs. It is not safe for concurrent use.
+// media. It numbers the segments from 0, and skips the gaps (index entries without media). The numbers
+// thus do not depend on how a replica splits the segments into runs (files). A piece is a run within
+// the download. A sampleSource is not safe for concurrent use.
 type sampleSource struct {
 	files Reader   // has the current piece and its open files
 	cache *os.File // nil if there is none
@@ -21,8 +22,8 @@ type sampleSource struct {
 	position int   // of the current segment in its piece
 	entry    entry
 
-	recorded segmentSamples
-	segment  assembly // the result of load
+	recorded segmentSamples // the current segment's samples, as recorded
+	segment  assembly       // the result of load: those samples and any inserted silence, by download track
 	buffer   []byte
 }
 
@@ -50,7 +51,7 @@ func (s *sampleSource) seek(number int64) error {
 	piece := &pieces[sort.Search(len(pieces), func(i int) bool { return pieces[i].firstSequence-1 > number })-1]
 	earlier := number - (piece.firstSequence - 1) // segments before it in the piece
 	isNext := piece == s.files.piece && s.number >= 0 && number == s.number+1
-	s.number = -1
+	s.number = -1 // no segment is current until the loop below succeeds
 	if err := s.files.openPiece(piece); err != nil {
 		return err
 	}
@@ -80,9 +81,9 @@ func (s *sampleSource) seek(number int64) error {
 // cache's record at the given location.
 func (s *sampleSource) load(at recordLocation) (wasCached bool, err error) {
 	piece := s.files.piece
-	if at.salvaged != nil {
+	if at.salvaged != nil { // the segment is damaged, and these are its readable samples
 		s.recorded = segmentSamples{}
-		s.recorded.parse(at.salvaged) // salvage has encoded it
+		s.recorded.parse(at.salvaged) // cannot fail, because salvage has encoded it
 		_, err := s.segment.loadSamples(piece, &s.entry, &s.recorded)
 		return false, err
 	}

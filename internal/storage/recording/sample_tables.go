@@ -22,20 +22,20 @@ const segmentsPerBlock = 64
 // All downloads of a rendition share its tables, and take turns to build them. Once isComplete is
 // set, the tables are immutable.
 type sampleTables struct {
-	fingerprint string // of the download
+	fingerprint string // identifies the download's contents; other contents need new tables
 	rendition   media.RenditionID
 	cache       sampleCache
 	remoteCache RemoteSampleCaches // may be nil
 	borrowed    []sampleCache      // see Recording.borrowedCaches
 
-	stamp uint64 // of the recording's files; see Stamp
+	stamp uint64 // Stamp of the recording's files when the tables were created
 
 	isComplete atomic.Bool
 	hasDamage  atomic.Bool   // a damaged segment was salvaged; see salvage.go
 	turn       chan struct{} // holds a value while a download is building the tables
 
 	tracks  []trackTables    // in the order of movie.tracks
-	records []recordLocation // of each segment so far
+	records []recordLocation // for each segment so far, where the sample cache lists its samples
 
 	// These fields are needed only while building.
 	cached        map[sampleKey]recordLocation
@@ -45,7 +45,7 @@ type sampleTables struct {
 
 // trackTables holds the tables of one track. Here, a chunk is the track's samples of one segment.
 type trackTables struct {
-	clock        trackClock
+	clock        trackClock // the count and times of the samples so far
 	blocks       []tableBlock
 	chunkOffsets []int64 // from the start of the media
 	chunkLayouts []byte  // entries of stsc
@@ -88,7 +88,8 @@ func (r *Recording) sampleTablesOf(id media.RenditionID, m *MP4) *sampleTables {
 	return t
 }
 
-// mayBeRepaired reports whether the tables lack damaged samples, and the files have changed since.
+// mayBeRepaired reports whether the tables were built from a damaged segment, and the files have
+// changed since. stamp is their current Stamp.
 func (t *sampleTables) mayBeRepaired(stamp uint64) bool {
 	return t.hasDamage.Load() && stamp != t.stamp
 }
@@ -112,7 +113,7 @@ func (t *sampleTables) build(ctx context.Context, m *MP4) error {
 	if t.isComplete.Load() {
 		return nil
 	}
-	if len(t.records) == 0 {
+	if len(t.records) == 0 { // no earlier call has made progress
 		if t.remoteCache != nil {
 			_ = t.cache.fetch(t.remoteCache, t.rendition) // without it, the media is read
 		}

@@ -32,8 +32,8 @@ const (
 func (s *sidx) size() int64 { return sidxHeaderSize + int64(s.references)*sidxReferenceSize }
 
 // planSidx returns a sidx for each track, and assigns each piece its range of references. It groups
-// the segments so that the number of references stays within about the given limit. A reference
-// never spans two pieces.
+// the segments so that the number of references stays within about the given limit. A piece is one
+// recorded file (run) within the download, and a reference never spans two pieces.
 func planSidx(pieces []downloadPiece, tracks []*outTrack, limit int) []sidx {
 	total := int64(0)
 	for i := range pieces {
@@ -78,6 +78,7 @@ func (s *sidx) header(start time.Duration) []byte {
 
 // append appends a piece's references in the range [from, to), counted within the piece.
 func (s *sidx) append(dst []byte, p *downloadPiece, x *index, from, to int) ([]byte, error) {
+	// Reference i covers the run's segments at the positions [at, next).
 	at, err := p.nthNonGap(x, from*p.segmentsPerRef)
 	if err != nil {
 		return nil, err
@@ -108,6 +109,7 @@ func (p *downloadPiece) nthNonGap(x *index, n int) (int, error) {
 			return n, nil
 		}
 	}
+	// Find the first entry that has more than n such segments before it. The wanted one precedes it.
 	i, err := x.search(p.segmentCount, func(e *entry) bool { return e.priorCounts.mediaSegments > int64(n) })
 	return max(i-1, 0), err
 }

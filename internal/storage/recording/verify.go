@@ -64,7 +64,7 @@ func Verify(dir string, runs []Listing, position int, limit int64) (next int, er
 	for i := range runs {
 		l := &runs[i]
 		for j := range l.entries {
-			if next >= position {
+			if next >= position { // next is the position of segment j
 				if limit <= 0 {
 					return next, nil
 				}

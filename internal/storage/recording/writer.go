@@ -16,9 +16,9 @@ import (
 // ErrOrder means that a segment does not follow the previous one.
 var ErrOrder = errors.New("segment out of order")
 
-// Writer writes one run. The "open segment" is the segment that is currently receiving parts. A
-// Writer is not safe for concurrent use. After Flush or EndSegment fails, the caller can retry it
-// or call Rollback.
+// Writer writes one run: a media file of consecutive segments, and its index. The "open segment" is
+// the segment that is currently receiving parts. A Writer is not safe for concurrent use. After Flush
+// or EndSegment fails, the caller can retry it or call Rollback.
 type Writer struct {
 	run   Run
 	media *os.File
@@ -83,9 +83,9 @@ func (w *Writer) create(dir string) error {
 		return err
 	}
 	for _, n := range names {
-		// n has the same init segment if its rendition, epoch and init segment number (Index)
-		// match.
-		if name := w.run.name(); n.Rendition == name.Rendition && n.Epoch == name.Epoch && n.Index == name.Index && n.Piece >= name.Piece {
+		name := w.run.name()
+		hasSameInit := n.Rendition == name.Rendition && n.Epoch == name.Epoch && n.Index == name.Index
+		if hasSameInit && n.Piece >= name.Piece {
 			w.run.Piece = n.Piece + 1
 		}
 	}
