@@ -74,6 +74,8 @@ func (r Routes) proxyToHolder(run func(*api.Call) error) func(*api.Call) error {
 		}
 		_, err := r.Replicas.Open(session)
 		isMissing := err != nil
+		// Better finds a reachable node with a complete replica, if this node's is incomplete. Truncated
+		// also counts segments that another node may have, but has not registered yet.
 		isWorse := isMissing || r.Replicas.Better(session) || r.Replicas.Truncated(session)
 		if isWorse && r.Replicas.Pass(c.Writer, c.Request, []string{session}) {
 			return nil
@@ -130,7 +132,7 @@ func (r Routes) delete(c *api.Call, _, _ *api.None) (api.None, error) {
 	if session == "" || !codePattern.MatchString(code) {
 		return api.None{}, notFound
 	}
-	var bytes int64
+	var bytes int64 // the size of the language's media; stays 0 if this node cannot open the recording
 	if rec, err := r.Replicas.Open(session); err == nil {
 		bytes = rec.Extent(recording.LanguageID(code)).Bytes
 	}

@@ -32,10 +32,10 @@ func (m *Manager) audit(ctx context.Context) error {
 	if err := a.list(ctx, samplesPrefix, stored.addSampleCache); err != nil {
 		return err
 	}
-	thumbnails := map[string]int64{}
+	newestThumbnails := map[string]int64{} // the highest version in the bucket, by video
 	err = a.list(ctx, postersPrefix, func(name string, _ int64) error {
 		if thumb, ok := parseThumbnail(name); ok {
-			thumbnails[thumb.video] = max(thumbnails[thumb.video], thumb.version)
+			newestThumbnails[thumb.video] = max(newestThumbnails[thumb.video], thumb.version)
 		}
 		return nil
 	})
@@ -45,18 +45,21 @@ func (m *Manager) audit(ctx context.Context) error {
 	if err := m.reconcileBucket(ctx, stored); err != nil {
 		return err
 	}
-	for video := range thumbnails {
+	// deleteFromBucket does nothing unless the video's deletion is recorded.
+	for video := range newestThumbnails {
 		if err := m.deleteFromBucket(ctx, video); err != nil {
 			return err
 		}
 	}
-	if err := m.removeKeptVersions(ctx, thumbnails); err != nil {
+	if err := m.removeKeptVersions(ctx, newestThumbnails); err != nil {
 		return err
 	}
-	if err := m.queueMissingThumbnails(ctx, thumbnails); err != nil {
+	if err := m.queueMissingThumbnails(ctx, newestThumbnails); err != nil {
 		return err
 	}
-	a.lastAudit, a.deletedUpTo, a.deletedAtCursor, a.deletionsIndex = m.now(), latest, map[string]bool{}, 0
+	a.lastAudit = m.now()
+	// Make the next applyBucketDeletions handle all deletions from the time latest on.
+	a.deletedUpTo, a.deletedAtCursor, a.deletionsIndex = latest, map[string]bool{}, 0
 	return nil
 }
 
@@ -94,8 +97,9 @@ func (c bucketContents) has(session string, bytes int64) bool {
 	return usage != nil && usage.hasManifest && usage.bytes == bytes
 }
 
-// reconcileBucket compares the bucket's registered replicas with the objects that the bucket
-// actually stores. It handles damaged replicas and removes the objects of deleted recordings.
+// reconcileBucket compares the bucket's replicas that the replicated state lists ("registered") with
+// the objects that the bucket actually stores. It handles damaged replicas, removes the objects of
+// deleted recordings, and collects the unregistered recordings for recoverUnregistered.
 func (m *Manager) reconcileBucket(ctx context.Context, stored bucketContents) error {
 	registered := map[string]int64{}
 	register := func(replica Replica) { registered[replica.Session] = replica.Bytes }

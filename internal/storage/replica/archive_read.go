@@ -20,8 +20,8 @@ const (
 	// maxOpenRecordings is the maximum number of recordings in the bucket that are open at once.
 	// Their indexes are cached on disk, at about 100 KB per hour.
 	maxOpenRecordings = 32
-	// maxBlocks is the number of blocks cached in memory for viewers to share. maxBlockReads limits
-	// concurrent block downloads.
+	// Media is downloaded in blocks of blockSize bytes. maxBlocks is the number of blocks cached in
+	// memory for viewers to share. maxBlockReads limits concurrent block downloads.
 	maxBlocks     = 16
 	maxBlockReads = 8
 	// bucketOpenTimeout and blockTimeout are the timeouts for opening a recording and reading a
@@ -57,26 +57,26 @@ func (m *Manager) Open(session string) (*recording.Recording, error) {
 	return nil, fmt.Errorf("%w: %w", ErrUnreachable, err)
 }
 
-// onlyInBucket reports whether the only reachable complete replica is in the bucket. The returned
-// time identifies the version of the bucket's replica.
-func (m *Manager) onlyInBucket(session string) (version time.Time, ok bool) {
+// onlyInBucket reports whether the only reachable complete replica is in the bucket. It also
+// returns when the bucket's replica last changed.
+func (m *Manager) onlyInBucket(session string) (replicaUpdatedAt time.Time, ok bool) {
 	if m.archive == nil {
-		return version, false
+		return replicaUpdatedAt, false
 	}
 	for _, replica := range m.cachedReplicas(session) {
 		switch {
 		case !replica.Complete:
 		case replica.Node == ArchiveNodeID:
-			version, ok = replica.At, true
+			replicaUpdatedAt, ok = replica.At, true
 		case replica.Node == m.self:
 			if _, err := m.store.Open(session); err == nil {
-				return version, false
+				return replicaUpdatedAt, false
 			} // otherwise the local files are gone, and Run has not noticed yet
 		case m.network.Alive(replica.Node):
-			return version, false
+			return replicaUpdatedAt, false
 		}
 	}
-	return version, ok
+	return replicaUpdatedAt, ok
 }
 
 // bucketRecording is an open recording in the bucket.
@@ -91,8 +91,8 @@ type bucketRecording struct {
 	rec              *recording.Recording
 }
 
-// open opens a recording in the bucket. The time argument is the current Replica.At; a cached
-// recording with another time is opened again. Concurrent callers share one attempt.
+// open opens a recording in the bucket. replicaUpdatedAt is when the bucket's replica last changed. A
+// cached recording with another time is opened again. Concurrent callers share one attempt.
 func (a *archive) open(session string, replicaUpdatedAt time.Time) (*recording.Recording, error) {
 	a.mu.Lock()
 	entry, cached := a.opened.Get(session)
@@ -163,7 +163,7 @@ func (br *bucketRecording) load(ctx context.Context, dir string) error {
 			return fmt.Errorf("cache index: %w", err)
 		}
 	}
-	br.manifest = s.cached
+	br.manifest = s.cached // listings has downloaded it
 	if err := os.WriteFile(filepath.Join(dir, recording.HashCacheFile), br.manifest.Hashes, 0o640); err != nil {
 		return fmt.Errorf("cache segment hashes: %w", err)
 	}

@@ -69,7 +69,7 @@ func (m *Manager) archivePass(ctx context.Context) error {
 	}
 	// Only the first-ranked node audits the bucket and applies deletions.
 	if len(nodes) == 0 || rendezvous.Rank(ArchiveNodeID, nodes)[0] != m.self {
-		a.lastAudit = time.Time{}
+		a.lastAudit = time.Time{} // tells the steps below that this node is not responsible
 	} else if a.lastAudit.IsZero() || m.now().Sub(a.lastAudit) >= auditInterval {
 		if err := m.audit(ctx); err != nil {
 			return err
@@ -116,11 +116,13 @@ func (m *Manager) eligibleNodes(ctx context.Context) (ids []string, err error) {
 // last call. It does nothing unless this node is responsible for the bucket's audits and deletions.
 func (m *Manager) applyBucketDeletions(ctx context.Context) error {
 	a := m.archive
-	index := m.state.Index()
+	index := m.state.Index()               // changes whenever the replicated state does
 	isResponsible := !a.lastAudit.IsZero() // only the responsible node audits the bucket
 	if !isResponsible || index == a.deletionsIndex {
 		return nil
 	}
+	// a.deletedUpTo is the time of the latest deletion that has been applied. The query includes that
+	// time itself, so a.deletedAtCursor lists the UUIDs to skip because they are already done.
 	all, last, err := m.deletedSince(ctx, a.deletedUpTo)
 	if err != nil {
 		return err
@@ -224,6 +226,7 @@ func (m *Manager) uploadDue(ctx context.Context, nodes []string) error {
 		}
 	}
 	if inputs.idle {
+		// Nothing is left to upload, so forget the earlier attempts.
 		clear(a.rejectedAt)
 		clear(a.uploaded)
 		clear(a.retries)
@@ -284,15 +287,15 @@ func (m *Manager) dueUploads(ctx context.Context, nodes []string) (sessions []st
 func (m *Manager) shouldUpload(session string, replicas []Replica, nodes []string) bool {
 	var complete []string
 	var newest, archived Replica
-	alive := map[string]bool{}
+	eligible := map[string]bool{}
 	for _, n := range nodes {
-		alive[n] = true
+		eligible[n] = true
 	}
 	for _, replica := range replicas {
 		switch {
 		case replica.Node == ArchiveNodeID:
 			archived = replica
-		case replica.Complete && alive[replica.Node]:
+		case replica.Complete && eligible[replica.Node]:
 			complete = append(complete, replica.Node)
 			if replica.At.After(newest.At) {
 				newest = replica
@@ -302,6 +305,7 @@ func (m *Manager) shouldUpload(session string, replicas []Replica, nodes []strin
 	if len(complete) == 0 || rendezvous.Rank(session, complete)[0] != m.self || m.store.IsGrowing(session) {
 		return false
 	}
+	// newest is the most recently updated complete replica on a node, and archived the bucket's.
 	isOutdated := newest.At.After(archived.At) && newest.Bytes != archived.Bytes
 	return !archived.Complete || isOutdated
 }

@@ -18,14 +18,16 @@ import (
 // sampleReadSize is the number of bytes of a sample cache that one request downloads.
 const sampleReadSize = 4 << 20
 
-// samplesObject returns the name of a rendition's sample cache in the bucket. It is outside the
-// recording's prefix, because releases up to 0.6.0 take any other object there for damage.
+// samplesObject returns the name of a rendition's sample cache in the bucket. That file lists the
+// sizes and times of the rendition's samples. It is outside the recording's prefix, because releases
+// up to 0.6.0 take any other object there for damage.
 func samplesObject(session string, id media.RenditionID) string {
 	return samplesPrefix + session + "/" + recording.SampleCacheFile(id)
 }
 
-// addSampleCache notes that the bucket has a recording's sample cache, which remains if an earlier
-// release deletes the recording. It is a callback for Bucket.List.
+// addSampleCache gives the recording of a sample cache an entry in c, without counting any bytes. An
+// earlier release leaves the cache behind when it deletes a recording, and the entry lets the audit
+// delete it. addSampleCache is a callback for Bucket.List.
 func (c bucketContents) addSampleCache(name string, _ int64) error {
 	if session := path.Base(path.Dir(name)); c[session] == nil {
 		c[session] = &bucketUsage{}
@@ -114,13 +116,15 @@ type sampleCacheID struct {
 	rendition media.RenditionID
 }
 
-// uploadCollectedSamples uploads the sample caches that downloads have collected from the bucket's
-// media. After a failure, the next pass continues.
+// uploadCollectedSamples uploads the sample caches that KeepSampleCache has queued. This node filled
+// them from the bucket's media while a user downloaded the video. After a failure, the next pass
+// continues.
 func (m *Manager) uploadCollectedSamples(ctx context.Context) error {
 	a := m.archive
 	a.mu.Lock()
 	collected := slices.Collect(maps.Keys(a.collectedSamples))
 	a.mu.Unlock()
+	// Waiting for 0 bytes only checks whether replays may be sent over the current Internet connection.
 	if len(collected) == 0 || a.backingOff(opWrite) || m.uplink.Wait(ctx, 0) != nil {
 		return nil
 	}
@@ -130,7 +134,7 @@ func (m *Manager) uploadCollectedSamples(ctx context.Context) error {
 		if err != nil && !errors.Is(err, fs.ErrNotExist) { // the file is deleted when the recording is closed
 			return err
 		}
-		// The recording may have been deleted before the upload ended.
+		// The recording may have been deleted before the upload ended. If not, this does nothing.
 		if err := m.deleteFromBucket(ctx, id.session); err != nil {
 			return err
 		}

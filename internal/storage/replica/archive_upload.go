@@ -64,6 +64,7 @@ func (m *Manager) putChanges(ctx context.Context, session string, local []record
 	next := &manifest{Version: 1, Session: session, Block: blockSize}
 	changed := len(remote.Runs) != len(local)
 	for i := range local {
+		// The outline (name, segment count and checksum) shows whether the bucket has this exact run.
 		outline := outlineOf(local[i : i+1])[0]
 		entry := remote.find(outline)
 		if entry == nil {
@@ -102,7 +103,7 @@ func (m *Manager) loadManifest(ctx context.Context, session string, local []reco
 		_, err := m.proposer.Propose(ctx, putReplica{Session: session, Node: m.self, Bytes: recording.SummaryOf(local).Bytes, Whole: false})
 		return nil, errors.Join(fmt.Errorf("S3 replica of recording %s has segments that are missing locally", session), err)
 	}
-	return s.cached, nil
+	return s.cached, nil // the manifest that listings has downloaded
 }
 
 // commitManifest uploads the manifest and deletes the runs that it no longer lists.
@@ -118,6 +119,7 @@ func (m *Manager) commitManifest(ctx context.Context, previous, next *manifest) 
 	if err := m.archive.put(ctx, recordingPrefix(next.Session)+manifestName, b); err != nil {
 		return err
 	}
+	// The manifest now lists these runs, so putMedia need no longer remember them for a retry.
 	for i := range next.Runs {
 		delete(m.archive.uploaded, mediaObject(next.Session, next.Runs[i].Run))
 	}
@@ -242,7 +244,7 @@ func (m *Manager) uploadThumbnail(ctx context.Context, thumb thumbnail) error {
 	if deleted {
 		return nil
 	}
-	stored := map[string]int64{}
+	stored := map[string]int64{} // the sizes in bytes of the video's objects, by name
 	err = m.archive.list(ctx, postersPrefix+thumb.video+"/", func(name string, size int64) error {
 		stored[name] = size
 		return nil

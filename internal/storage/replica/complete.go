@@ -13,10 +13,10 @@ import (
 var ErrIncomplete = errors.New("other nodes may have more of the recording")
 
 // OpenComplete is like Open, but fails unless the replica is known to be complete. It is meant for
-// callers that derive new recordings from the result. It returns ErrIncomplete while Truncated
-// reports true. It also returns ErrIncomplete while any node is offline, because that node may have
-// recorded segments without registering them. On a witness (a node that stores no media), it
-// returns blob.ErrNotFound.
+// callers that derive new recordings from the result. It returns ErrIncomplete while another node is
+// known to have more segments, or may have (see Truncated). That includes any time when a node is
+// offline, because it may have recorded segments without registering them. On a witness (a node that
+// stores no media), it returns blob.ErrNotFound.
 func (m *Manager) OpenComplete(ctx context.Context, session string) (*recording.Recording, error) {
 	if _, err := m.allPeers(ctx); err != nil {
 		return nil, err
@@ -44,7 +44,8 @@ func (m *Manager) OpenFullLength(ctx context.Context, session string) (*recordin
 		return nil, err
 	}
 	// A node is offline, so compare the replica's length with the catalog's. That proves nothing
-	// for an abandoned broadcast, whose cataloged length is only what had reached the other nodes.
+	// for an abandoned broadcast: its ingest node never reported the end, so the cataloged length is
+	// only what had reached the other nodes.
 	abandoned, err := m.catalog.IsAbandoned(ctx, session)
 	if err != nil {
 		return nil, err
@@ -90,8 +91,8 @@ func (m *Manager) IsLost(ctx context.Context, session string) (bool, error) {
 	return true, nil
 }
 
-// allPeers is like mediaPeers, but fails unless this node stores recordings and can reach every
-// other node that stores recordings.
+// allPeers lists the other nodes that store recordings. It returns ErrIncomplete if one of them is
+// offline, and blob.ErrNotFound if this node stores no recordings.
 func (m *Manager) allPeers(ctx context.Context) (ids []string, err error) {
 	members, err := m.members(ctx)
 	for _, member := range members {

@@ -34,11 +34,11 @@ type Remaining struct {
 // Drain waits for recordings that are being written, but ignores finished recordings that belong to
 // no video. It returns ErrNoOtherNode if no node can take over, or the context's error.
 func (m *Manager) Drain(ctx context.Context, progress func(Remaining)) error {
-	offered := map[thumbnail]bool{}
+	accepted := map[thumbnail]bool{}
 	var remaining Remaining
 	for range retry.Poll(ctx, drainPollInterval) {
 		var err error
-		if remaining, err = m.countRemaining(ctx, offered); err != nil {
+		if remaining, err = m.countRemaining(ctx, accepted); err != nil {
 			return fmt.Errorf("drain: %w", err)
 		}
 		if progress != nil {
@@ -53,9 +53,9 @@ func (m *Manager) Drain(ctx context.Context, progress func(Remaining)) error {
 }
 
 // countRemaining counts the recordings and thumbnails that are not yet stored elsewhere. It also
-// offers those thumbnails to other nodes. offered remembers, across calls, which ones were
+// offers those thumbnails to other nodes. accepted remembers, across calls, which ones were
 // accepted.
-func (m *Manager) countRemaining(ctx context.Context, offered map[thumbnail]bool) (remaining Remaining, err error) {
+func (m *Manager) countRemaining(ctx context.Context, accepted map[thumbnail]bool) (remaining Remaining, err error) {
 	members, err := m.nodes(ctx)
 	if err != nil {
 		return remaining, fmt.Errorf("list cluster members: %w", err)
@@ -76,7 +76,7 @@ func (m *Manager) countRemaining(ctx context.Context, offered map[thumbnail]bool
 	}
 	remaining.Recordings = len(growing)
 	for _, only := range onlyCopies {
-		// Growing recordings were counted above.
+		// Seen means that the files are on this node's disk now. Growing recordings were counted above.
 		if only.Seen && !only.Growing {
 			remaining.Recordings++
 			remaining.Bytes += only.Bytes
@@ -85,19 +85,19 @@ func (m *Manager) countRemaining(ctx context.Context, offered map[thumbnail]bool
 	if remaining.Recordings > 0 && len(targets) == 0 {
 		return remaining, ErrNoOtherNode
 	}
-	remaining.Thumbnails, err = m.handOverThumbnails(ctx, targets, offered)
+	remaining.Thumbnails, err = m.handOverThumbnails(ctx, targets, accepted)
 	return remaining, err
 }
 
 // handOverThumbnails hands each local thumbnail to one of the target nodes, unless it was handed
 // over earlier. It returns the number of thumbnails that no target accepted.
-func (m *Manager) handOverThumbnails(ctx context.Context, targets map[string]bool, offered map[thumbnail]bool) (remaining int, err error) {
+func (m *Manager) handOverThumbnails(ctx context.Context, targets map[string]bool, accepted map[thumbnail]bool) (remaining int, err error) {
 	all, err := m.thumbnailsInUse(ctx)
 	if err != nil {
 		return 0, err
 	}
 	for _, thumb := range all {
-		if offered[thumb] {
+		if accepted[thumb] {
 			continue
 		}
 		if len(targets) == 0 {
@@ -105,11 +105,11 @@ func (m *Manager) handOverThumbnails(ctx context.Context, targets map[string]boo
 		}
 		for _, node := range rendezvous.Rank(thumb.video, slices.Collect(maps.Keys(targets))) {
 			if m.network.Alive(node) && m.offerThumbnail(ctx, node, thumb) == nil {
-				offered[thumb] = true
+				accepted[thumb] = true
 				break
 			}
 		}
-		if !offered[thumb] {
+		if !accepted[thumb] {
 			remaining++
 		}
 	}

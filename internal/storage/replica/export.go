@@ -13,8 +13,8 @@ import (
 	"shoal/internal/storage/recording"
 )
 
-// Export is a finished recording that a backup must fetch from another holder, because it is
-// missing or incomplete on this node.
+// Export is a finished recording that a backup must fetch from another holder (a node or the S3
+// bucket), because it is missing or incomplete on this node.
 type Export struct {
 	Session string
 	Files   []File
@@ -79,9 +79,9 @@ func (m *Manager) Exports(ctx context.Context, selected map[string]bool) ([]Expo
 	return all, ctx.Err()
 }
 
-// export picks the longest replica of a recording. It returns nil if the local replica is the
-// longest. If no reachable replica is complete, it instead returns the unreachable holders, which
-// may have more of the recording.
+// export picks the longest replica of a recording, and stops looking once one has wantDuration. best
+// is nil if that is the local replica. If no reachable replica has wantDuration, export instead
+// returns the unreachable holders, which may have more of the recording.
 func (m *Manager) export(
 	ctx context.Context,
 	session string,

@@ -35,9 +35,10 @@ type holderRuns struct {
 }
 
 // syncReplica compares the local replica with other replicas, fetches the missing segments and
-// registers the local replica. It queries the holders in step.sourceNodes, best first. For
-// actionSync, it also queries all other reachable media nodes, which may have unregistered
-// replicas. It returns errTimeSliceUsed if fetchTimeSlice runs out first.
+// registers the local replica, that is, lists it in the replicated state. It queries the holders in
+// planned.sourceNodes, best first. For actionSync, which completes existing local files, it also
+// queries all other reachable media nodes, which may have unregistered replicas. It returns
+// errTimeSliceUsed if fetchTimeSlice runs out first.
 func (m *Manager) syncReplica(ctx context.Context, input *planInput, planned *step) error {
 	if err := m.repairOnce(input.session); err != nil {
 		return err
@@ -51,7 +52,8 @@ func (m *Manager) syncReplica(ctx context.Context, input *planInput, planned *st
 	// other holders may still supply segments.
 	remotes, holderErrs := m.queryHolders(ctx, input.session, local, holders, requiredCount)
 	// If the local files are unregistered, and enough other nodes already have all of their
-	// segments, delete the files instead of completing them.
+	// segments, delete the files instead of completing them. The exception is a public server, which
+	// needs every recording (mustHold).
 	if copies := fullCopies(input, local, remotes); len(copies) >= input.targetCount && !input.mustHold() {
 		err := m.removeSurplus(input.session, copies, nil) // there is nothing to unregister
 		if err == nil {
@@ -242,7 +244,7 @@ func (m *Manager) fetchPiece(
 		}
 		offset, n := piece.SourceOffset(pw.Received())
 		// Request about one second of data at a time, so that even a slow transfer notices the end
-		// of fetchTimeSlice.
+		// of fetchTimeSlice. cfg.Rate is in bytes per second, and maxBlock is the least to request.
 		n = min(n, maxRead, max(maxBlock, m.cfg.Rate))
 		err = src.media(session, piece.From, offset, n, func(b []byte) error {
 			m.metrics.received.Add(float64(len(b)))
@@ -287,11 +289,12 @@ func (m *Manager) registerReplica(
 		if merge := recording.PlanMerge(local, remotes[i].runs); !merge.Empty() {
 			complete = false
 		}
-		// If this replica has segments that a newer, complete replica lacks, register it again.
-		// The other node compares only with replicas that are newer than its own, and may have
-		// read this one before it was repaired.
+		// A node looks for missing segments only in replicas that were registered after its own, or
+		// are larger. If the other replica was registered later but lacks local segments, register the
+		// local one again. The other node may have read it before it was repaired.
 		other := input.replicaOn(remotes[i].node)
 		if other != nil && localReplica != nil && other.Complete && other.At.After(localReplica.At) {
+			// The arguments are swapped here, so the pieces are those that the other replica lacks.
 			mustRegister = mustRegister || len(recording.PlanMerge(remotes[i].runs, local).Pieces) > 0
 		}
 	}
@@ -350,7 +353,7 @@ func (m *Manager) correctDuration(ctx context.Context, session string, summary r
 	return nil
 }
 
-// removeLocal removes the local replica, after checking that each holder in step.keep has all of
+// removeLocal removes the local replica, after checking that each holder in planned.keep has all of
 // its segments.
 func (m *Manager) removeLocal(ctx context.Context, input *planInput, planned *step) error {
 	local, err := m.listings(input.session)

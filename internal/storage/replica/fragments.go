@@ -27,7 +27,8 @@ func (m *Manager) Fragments(ctx context.Context, session string, id media.Rendit
 			yield(recording.Fragment{}, err)
 			return
 		}
-		// The other formats are separate videos, which may be private.
+		// The section is the part of the recording that the video shows. If the codecs changed, it has
+		// only one format. The other formats are separate videos, which may be private.
 		all = section.FilterListings(all)
 		if !slices.ContainsFunc(all, func(l recording.Listing) bool { return l.Run.Rendition == id }) {
 			id = media.Main

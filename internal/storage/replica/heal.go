@@ -25,7 +25,7 @@ func (m *Manager) healDamaged(ctx context.Context) {
 		if err != nil {
 			continue
 		}
-		if recording.Stamp(dir) != found.stamp {
+		if recording.Stamp(dir) != found.stamp { // the files' names, sizes or times have changed
 			m.verifier.request(session)
 			continue
 		}
@@ -53,7 +53,8 @@ func (m *Manager) healDamaged(ctx context.Context) {
 	m.healRetries = retries
 }
 
-// donors returns the reachable holders that have a complete replica of at least the local one's size.
+// donors returns the reachable holders (nodes or the bucket) from which a recording can be repaired.
+// They have a complete replica of at least the local one's size.
 func (m *Manager) donors(session string) (holders []string) {
 	replicas := m.cachedReplicas(session)
 	ownBytes := replicaOn(replicas, m.self).Bytes

@@ -120,15 +120,15 @@ func (m *Manager) eraseBucketLanguages(ctx context.Context) error {
 }
 
 func (m *Manager) eraseBucketLanguage(ctx context.Context, key languageKey) error {
-	prefix, isStored := recordingPrefix(key.session)+string(key.id)+"-", false
+	prefix, hasRunObjects := recordingPrefix(key.session)+string(key.id)+"-", false
 	err := m.archive.list(ctx, prefix, func(string, int64) error {
-		isStored = true
+		hasRunObjects = true
 		return nil
 	})
 	if err != nil {
 		return err
 	}
-	if isStored {
+	if hasRunObjects {
 		if err := m.unlistDeletedLanguages(ctx, key.session); err != nil {
 			return err
 		}
@@ -137,8 +137,9 @@ func (m *Manager) eraseBucketLanguage(ctx context.Context, key languageKey) erro
 	return errors.Join(m.archive.remove(ctx, samplesObject(key.session, key.id)), m.archive.remove(ctx, prefix))
 }
 
-// unlistDeletedLanguages removes the deleted languages from a recording's manifest. Their objects stay,
-// so that an interrupted attempt is repeated.
+// unlistDeletedLanguages removes the deleted languages from a recording's manifest, which lists its
+// runs (media files) in the bucket. The caller deletes their objects afterwards. Until then, those
+// objects show that an interrupted attempt must be repeated.
 func (m *Manager) unlistDeletedLanguages(ctx context.Context, session string) error {
 	s := &bucketSource{ctx: ctx, archive: m.archive}
 	runs, err := s.listings(session, nil)
@@ -149,11 +150,12 @@ func (m *Manager) unlistDeletedLanguages(ctx context.Context, session string) er
 		return err
 	}
 	kept := m.withoutDeleted(session, runs)
-	next := *s.cached
+	next := *s.cached // a copy of the manifest that listings has downloaded
 	next.Runs = slices.DeleteFunc(slices.Clone(next.Runs), func(r manifestRun) bool {
 		return !slices.ContainsFunc(kept, func(l recording.Listing) bool { return l.Run.Name == r.Run })
 	})
-	// commitManifest deletes the runs that only the previous manifest lists, so pass next as both.
+	// commitManifest deletes the runs that only the previous manifest lists. Pass next as both
+	// manifests, so that it deletes nothing.
 	if err := m.commitManifest(ctx, &next, &next); err != nil {
 		return err
 	}

@@ -26,9 +26,9 @@ func (m *Manager) Remove(session string) error {
 	switch {
 	case err != nil:
 		return err
-	case status.State == catalog.RecordingSaved:
+	case status.State == catalog.RecordingSaved: // a video uses it
 		return lifecycle.ErrInUse
-	case status.State == catalog.RecordingDiscarded:
+	case status.State == catalog.RecordingDiscarded: // the catalog has recorded its deletion
 		_, err = m.Lifecycle.Purge(ctx, session)
 		return errors.Join(err, m.announceDeletion(session))
 	}
@@ -112,8 +112,9 @@ func (m *Manager) listings(session string) ([]recording.Listing, error) {
 	return m.beforeRollover(session, runs)
 }
 
-// beforeRollover omits the segments that belong to the next session, so that they do not spread to
-// other replicas before package lifecycle has moved them.
+// beforeRollover omits the segments that belong to the next session. At a rollover, a broadcast ends
+// one session and continues in a new one, from segment status.EndSegment on. Later segments in the
+// old recording must not spread to other replicas before package lifecycle has moved them.
 func (m *Manager) beforeRollover(session string, runs []recording.Listing) ([]recording.Listing, error) {
 	status, err := m.catalog.RecordingStatus(context.Background(), session)
 	return recording.Slice(runs, 0, status.EndSegment), err

@@ -159,7 +159,7 @@ func replicaOn(replicas []Replica, holder string) Replica {
 
 // onlyCopy reports whether the holder has media of a video's recording that the others lack.
 func (c *comparison) onlyCopy(ctx context.Context, r *catalog.Recording, replicas []Replica) (OnlyCopy, bool) {
-	own, isReported := c.files(c.holder, r.Session, replicas)
+	own, isReported := c.files(c.holder, r.Session, replicas) // own is c.holder's, not this node's
 	only := OnlyCopy{Session: r.Session, Bytes: r.Bytes, Growing: own.Growing, Seen: isReported && own.Bytes > 0}
 	if own.Bytes == 0 {
 		// The holder shows no files. That is believed only if its list is complete. Otherwise it
@@ -174,7 +174,7 @@ func (c *comparison) onlyCopy(ctx context.Context, r *catalog.Recording, replica
 		}
 	}
 	for _, other := range c.others {
-		files, isReported := c.files(other, r.Session, replicas)
+		files, isOtherReported := c.files(other, r.Session, replicas)
 		only.Copied = max(only.Copied, min(files.Bytes+files.Staged, r.Bytes))
 		registered := replicaOn(replicas, other)
 		hasLostFiles := files.Damaged || files.Bytes < registered.Bytes
@@ -182,12 +182,12 @@ func (c *comparison) onlyCopy(ctx context.Context, r *catalog.Recording, replica
 			continue
 		}
 		// The bucket sends no inventory, so its registration has to be trusted.
-		isSizeKnown := isReported || other == ArchiveNodeID && registered.Complete
+		isSizeKnown := isOtherReported || other == ArchiveNodeID && registered.Complete
 		switch {
 		case isSizeKnown && files.Bytes == own.Bytes:
 			return only, false // it has files of the same size
 		case registered.Complete && c.contains(ctx, other, r, only.Seen, own.Bytes):
-			return only, false // its indexes show that it has all the media
+			return only, false // it has all the media, although the sizes differ or are unconfirmed
 		}
 	}
 	return only, true
@@ -205,7 +205,7 @@ func (c *comparison) contains(ctx context.Context, other string, r *catalog.Reco
 		ours, err := c.listings(ctx, c.holder, r.Session, theirs)
 		if err == nil && len(ours) > 0 {
 			merge := recording.PlanMerge(theirs, ours)
-			return merge.Empty()
+			return merge.Empty() // theirs would gain nothing from ours
 		}
 	}
 	summary := recording.SummaryOf(theirs)

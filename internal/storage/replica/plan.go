@@ -26,7 +26,7 @@ type planInput struct {
 	targetCount int
 	nodes       []nodeStatus
 	session     string
-	replicas    []Replica            // replicas on nodes
+	replicas    []Replica            // the replicas on nodes that the replicated state lists ("registered")
 	bucket      *Replica             // the bucket's replica, or nil
 	hasFiles    bool                 // this node has files of the recording
 	comparedAt  map[string]time.Time // Replica.At of each remote replica already compared
@@ -142,9 +142,10 @@ func (in *planInput) preferredFetchers() (nodes []string) {
 
 // mustHold reports whether this node needs a replica no matter how many other replicas exist. That
 // applies to a public server, which must play every recording while the venue's nodes are off,
-// unless it is draining or the bucket has the recording. Such a node does not move up in the
-// ranking of holders: if nodes disagreed about that ranking, two of them could each remove their
-// replica in favor of the other's.
+// unless it is draining or the bucket has the recording.
+//
+// Such a node only keeps its replica, and gets no better place from ranked. All nodes must compute
+// the same ranking, or two of them could each remove their replica in favor of the other's.
 func (in *planInput) mustHold() bool {
 	self := in.node(in.self)
 	return self.publicServer && !self.Draining && !in.archived()
@@ -207,8 +208,8 @@ func (in *planInput) hasNewerReplica(localReplica *Replica) bool {
 		if n == nil || !n.alive || other.Node == in.self {
 			return false
 		}
-		isNewer := other.At.After(localReplica.At) || other.Bytes > localReplica.Bytes
-		return isNewer && !in.comparedAt[other.Node].Equal(other.At)
+		mayHaveMore := other.At.After(localReplica.At) || other.Bytes > localReplica.Bytes
+		return mayHaveMore && !in.comparedAt[other.Node].Equal(other.At)
 	})
 }
 
@@ -222,6 +223,7 @@ func (in *planInput) planRemoval(s *step) {
 	if in.archived() {
 		keepCount = max(1, keepCount-1) // the bucket counts, but one replica always stays on a node
 	}
+	// The first keepCount holders keep their replicas, and the others remove theirs.
 	if in.mustHold() || len(holders) <= keepCount || !slices.Contains(holders[keepCount:], in.self) {
 		return
 	}

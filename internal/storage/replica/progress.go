@@ -37,7 +37,7 @@ type Transfer struct {
 	Registered bool
 	// SeemsDone is set if that replica also has the recording's size.
 	SeemsDone bool
-	whole     Stored
+	whole     Stored // the size and duration of the whole recording
 }
 
 // sizeTolerance is how many bytes two complete replicas may differ in size. A replica that was
@@ -57,18 +57,18 @@ func (m *Manager) TransferTo(ctx context.Context, session, node string, uncommit
 	if local := m.Stored(session); local.Duration > t.whole.Duration {
 		t.whole = local
 	}
-	elsewhere, archived := 0, false
+	otherCopies, isInBucket := 0, false // counting only complete replicas
 	for _, r := range m.cachedReplicas(session) {
 		switch {
 		case !r.Complete:
 		case r.Node == node:
 			t.Registered, t.SeemsDone = true, r.Bytes+sizeTolerance >= t.whole.Bytes
 		default:
-			elsewhere++
-			archived = archived || r.Node == ArchiveNodeID
+			otherCopies++
+			isInBucket = isInBucket || r.Node == ArchiveNodeID
 		}
 	}
-	hasEnoughCopies := archived && elsewhere >= m.cfg.Copies
+	hasEnoughCopies := isInBucket && otherCopies >= m.cfg.Copies
 	return t, t.whole.Bytes > 0 && (t.Registered || !hasEnoughCopies)
 }
 

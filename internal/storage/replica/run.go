@@ -158,6 +158,7 @@ func (m *Manager) nodeStatuses(members []Node) ([]nodeStatus, string) {
 		if _, ok := m.lastAlive[n.ID]; alive || !ok {
 			m.lastAlive[n.ID] = now
 		}
+		// Only this node's own role matters to its plan, so the others never count as public servers.
 		n.publicServer = n.ID == m.self && m.isPublicServer != nil && m.isPublicServer()
 		nodes[i] = nodeStatus{Node: n, alive: alive, recentlyAlive: alive || now.Sub(m.lastAlive[n.ID]) < offlineGrace}
 		fmt.Fprintf(&text, "%+v ", nodes[i])
@@ -177,6 +178,7 @@ func (m *Manager) applyDeletions(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
+	// Each UUID names either a recording or a video, so try both.
 	for _, uuid := range all {
 		if _, err := m.Lifecycle.Purge(ctx, uuid); err != nil {
 			return err
@@ -207,6 +209,8 @@ func (m *Manager) planAll(ctx context.Context, nodes []nodeStatus, stored []stri
 	}
 	// The replicas of a node that has just gone offline stop counting after offlineGrace.
 	idle = !slices.ContainsFunc(nodes, func(n nodeStatus) bool { return n.recentlyAlive && !n.alive })
+	// These maps replace the Manager's below, so that outdated entries drop out. They hold since when
+	// each recording has needed a fetch, and which version of each replica has been compared.
 	underReplicated, compared := map[string]time.Time{}, map[replicaKey]time.Time{}
 	underReplicatedCount := 0
 	err = m.eachRecording(ctx, func(r *catalog.Recording, replicas []Replica) {
@@ -307,11 +311,11 @@ func (m *Manager) removeStale(ctx context.Context, unused map[string]bool) error
 	if err != nil {
 		return err
 	}
-	pending, err := m.store.StagedSessions()
+	staged, err := m.store.StagedSessions()
 	if err != nil {
 		return err
 	}
-	for _, session := range pending {
+	for _, session := range staged {
 		if m.isGrowing(session) {
 			continue // it has no video yet, and Backfill may be filling a gap
 		}

@@ -48,7 +48,8 @@ func (m *Manager) serve(conn net.Conn, r *request) error {
 	if r.Type == requestBytes {
 		// The media of a finished recording has a lower priority, and may be refused while the
 		// node uses its fallback Internet connection.
-		if !r.Growing && !m.store.IsGrowing(r.Session) && uplink.Classify(conn, uplink.Replay) != nil {
+		isFinished := !r.Growing && !m.store.IsGrowing(r.Session)
+		if isFinished && uplink.Classify(conn, uplink.Replay) != nil {
 			return m.respond(conn, nil, 0, errBusy)
 		}
 		f, err := m.openRunFile(r)
@@ -155,6 +156,7 @@ func (m *Manager) describeRecording(r *request) ([]byte, error) {
 	case requestSummary:
 		return json.Marshal(rec.Summary())
 	case requestOutline:
+		// r.Growing means that the other node also accepts a recording that is still being written.
 		if m.store.IsGrowing(r.Session) && !r.Growing {
 			return nil, errGrowing
 		}

@@ -50,7 +50,7 @@ func (m *MediaInfo) Size(session string) int64 { return m.Sizes(session).Main }
 // Sizes returns the lengths of a recording's downloads as this node would serve them. It waits at
 // most 2 s for another node or the bucket, and caches the answer until the recording changes.
 func (m *MediaInfo) Sizes(session string) FileSizes {
-	section, err := m.manager.section(session)
+	section, err := m.manager.section(session) // the part of the recording that remains after trimming
 	if err != nil {
 		return FileSizes{}
 	}
@@ -65,7 +65,8 @@ func (m *MediaInfo) Sizes(session string) FileSizes {
 	cached, ok := m.sizes[session]
 	m.mu.Unlock()
 	isCurrent := ok && cached.section == section && slices.Equal(cached.replicas, replicas)
-	// A size of 0 is a cached failure or an older node's answer, which expires after unknownSizeTTL.
+	// ProgressiveMain is 0 after a failed lookup, or in an older release's answer. Such an entry
+	// expires after unknownSizeTTL.
 	if !isCurrent || cached.ProgressiveMain == 0 && m.manager.now().Sub(cached.fetchedAt) >= unknownSizeTTL {
 		cached = cachedSizes{m.remoteSizes(session, section), replicas, section, m.manager.now()}
 		m.mu.Lock()

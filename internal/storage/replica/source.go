@@ -81,8 +81,9 @@ func (s *bucketSource) listings(session string, local []recording.Listing) ([]re
 	return all, nil
 }
 
-// listing returns the index of one run in the bucket. It downloads the index only if no local
-// listing has the same outline.
+// listing returns the index of one run (media file) in the bucket. It downloads the index only if no
+// local listing has the same outline: name, segment count and checksum. outlines[i] is that of
+// local[i].
 func (s *bucketSource) listing(
 	session string,
 	r *manifestRun,

@@ -23,7 +23,7 @@ const (
 // shortfall is a recording that has fewer replicas than it should.
 type shortfall struct {
 	session      string
-	copies, want int           // copies is 0 if the recording cannot be played
+	copies, want int           // existing and wanted replicas; copies is 0 if the recording cannot be played
 	since        time.Time     // when a survey first found it
 	grace        time.Duration // how long it is no cause for alarm
 }
@@ -46,7 +46,7 @@ type survey struct {
 	stalls     map[string]stall
 
 	// Only Run's goroutine uses this field.
-	inputs passInputs
+	inputs passInputs // from which shortfalls was computed
 }
 
 func (s *survey) status() (at time.Time, isDiskAway bool) {
@@ -63,10 +63,11 @@ func (s *survey) noteTransfer(session string, now time.Time, err error) {
 		delete(s.stalls, session)
 		return
 	}
+	since := now
 	if earlier, ok := s.stalls[session]; ok {
-		now = earlier.since
+		since = earlier.since
 	}
-	s.stalls[session] = stall{since: now, err: err}
+	s.stalls[session] = stall{since: since, err: err}
 }
 
 // updateSurvey repeats the survey if anything that it depends on has changed. After an error, the
@@ -162,9 +163,9 @@ func (m *Manager) shortfallOf(session string, nodes []nodeStatus, replicas []Rep
 	}
 	isReachable := isLocal // some of the recording can be played now
 	hasSource := false     // a reachable holder has a whole replica from which to copy
-	// count adds one holder to the totals. isOwed is true if the holder could receive a replica
-	// now.
-	count := func(holder string, isAlive, isOwed bool) {
+	// count adds one holder (a node or the bucket) to the totals. s.want counts the holders that have
+	// a whole replica or can receive one now.
+	count := func(holder string, isAlive, canReceive bool) {
 		r := replicaOn(replicas, holder)
 		if holder == m.self && !isLocal {
 			r = Replica{} // the files are gone, even if the replica is still registered
@@ -175,7 +176,7 @@ func (m *Manager) shortfallOf(session string, nodes []nodeStatus, replicas []Rep
 		if isWhole {
 			s.copies++
 		}
-		if isWhole || isOwed {
+		if isWhole || canReceive {
 			s.want++
 		}
 	}
@@ -185,7 +186,9 @@ func (m *Manager) shortfallOf(session string, nodes []nodeStatus, replicas []Rep
 		}
 	}
 	if m.archive != nil {
-		count(ArchiveNodeID, true, false) // never owed, because BucketCheck reports failing uploads
+		// A replica that the bucket lacks is no shortfall here, because BucketCheck reports failing uploads.
+		const isAlive, canReceive = true, false
+		count(ArchiveNodeID, isAlive, canReceive)
 	}
 	if !isReachable {
 		s.copies = 0

@@ -49,6 +49,7 @@ func (m *Manager) Truncated(session string) bool {
 	hasLargerReplica := slices.ContainsFunc(replicas, func(replica Replica) bool {
 		return replica.Node != m.self && replica.Bytes > localSummary.Bytes
 	})
+	// This node has media, but has not registered it as complete in the replicated state.
 	hasUnconfirmedMedia := localSummary.Duration > 0 && !isRegisteredComplete
 	if isShort && (hasLargerReplica || hasUnconfirmedMedia) {
 		return true
@@ -69,9 +70,9 @@ func (m *Manager) Truncated(session string) bool {
 }
 
 // lacksSegments asks the reachable nodes whether they have segments that the local replica lacks.
-// The given summary describes the local replica. The last argument is the recording's replicated
-// state as text, which changes when a node registers more segments. A negative result is cached
-// until that text or the set of reachable nodes changes.
+// stateText is the recording's replicated state as text, which changes when a node registers more
+// segments. A negative result is cached until that text, the local size or the set of reachable
+// nodes changes.
 func (m *Manager) lacksSegments(ctx context.Context, session string, localSummary recording.Summary, stateText string) (bool, error) {
 	peers, _, err := m.mediaPeers(ctx)
 	if err != nil {
@@ -112,5 +113,6 @@ func (m *Manager) lacksSegmentsOf(ctx context.Context, session, node string) (bo
 	}
 	defer p.close()
 	remote, err := p.listingsOf(request{Type: requestOutline, Session: session, Growing: true}, local)
+	// The plan's Pieces are the ranges of segments that only the remote replica has.
 	return len(recording.PlanMerge(local, m.withoutDeleted(session, remote)).Pieces) > 0, err
 }

@@ -40,7 +40,7 @@ type verification struct {
 }
 
 // verifier holds the results of verifying the recordings that were played. Only the places of
-// damage are stored; see damagePlace.
+// damage survive a restart; see saveDamage.
 type verifier struct {
 	wake chan struct{}
 
@@ -151,10 +151,11 @@ func (m *Manager) verify(ctx context.Context, session string) {
 		return
 	}
 	m.verifier.setResult(session, result)
-	if (result.damage == nil) == (previous.damage == nil) {
+	isDamaged, wasDamaged := result.damage != nil, previous.damage != nil
+	if isDamaged == wasDamaged {
 		return
 	}
-	if result.damage != nil {
+	if isDamaged {
 		m.log.Error("recording is damaged", "session", session, "error", result.damage)
 	}
 	m.saveDamage()
