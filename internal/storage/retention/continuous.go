@@ -116,7 +116,8 @@ func (e *Enforcer) FreeDisk(ctx context.Context, now time.Time) error {
 }
 
 // diskCandidates lists the sessions whose replays FreeDisk may delete: first a radio station's
-// music and then ordinary replays, each oldest first. A station's episodes are left out.
+// music and then ordinary replays, each oldest first. The episodes of a station's shows are left out.
+// Each entry pairs a video (Replay) with its recording (UUID).
 func (e *Enforcer) diskCandidates(ctx context.Context, now time.Time) ([]catalog.Session, error) {
 	running, err := e.running.Catalog.OpenSessions(ctx)
 	if err != nil {
@@ -142,11 +143,13 @@ func (e *Enforcer) diskCandidates(ctx context.Context, now time.Time) ([]catalog
 	otherMusic := musicBySession(contents)
 	byContent := map[stations.Content][]catalog.Session{}
 	for _, s := range all {
-		// The session's own replay comes last, because the session is listed only while it has that.
+		// Besides its own replay, a session can have further music replays that begin in it. List those
+		// first: once its own replay is deleted, deletableSessions no longer returns the session.
 		others := slices.DeleteFunc(otherMusic[s.UUID], func(other catalog.Session) bool { return other.Replay == s.Replay })
 		byContent[stations.Music] = append(byContent[stations.Music], others...)
 		if own := contents[s.Replay]; own.Content == stations.Music && own.BeginsIn == s.UUID {
-			s.UUID = own.Session // an edit has replaced its recording
+			// The replay was cut on the timeline, which gave it a new recording under another name.
+			s.UUID = own.Session
 		}
 		content := contents[s.Replay].Content
 		byContent[content] = append(byContent[content], s)
@@ -154,7 +157,9 @@ func (e *Enforcer) diskCandidates(ctx context.Context, now time.Time) ([]catalog
 	return slices.Concat(byContent[stations.Music], byContent[stations.Ordinary]), nil
 }
 
-// musicBySession lists the music of dropouts and from the timeline, by the session in which it begins.
+// musicBySession lists the music replays that have a separate recording, by the session in which they
+// begin. Those are the music that filled a show's dropouts, and the parts that a user has cut on the
+// timeline. contents describes the stations' replays, by video.
 func musicBySession(contents map[string]stations.Replay) map[string][]catalog.Session {
 	music := map[string][]catalog.Session{}
 	for _, video := range slices.Sorted(maps.Keys(contents)) {

@@ -13,9 +13,10 @@ import (
 	"shoal/internal/media"
 )
 
-// This file predicts whether the days that a station is to keep will fit. A station's replays are
-// either "music", which is deleted after those days, or "episodes" of its shows, which stay. The
-// forecast deletes nothing, so it may rely on dates, although a node's clock can be wrong.
+// A radio station can be set to keep its output for a number of days. This file predicts whether that
+// much will fit in the available storage. A station's replays are either "music", which is deleted
+// after those days, or "episodes" of its shows, which stay. The forecast deletes nothing, so it may
+// rely on dates, although a node's clock can be wrong.
 
 const (
 	day = 24 * time.Hour
@@ -65,7 +66,8 @@ type usage struct {
 // Episodes add up until then, and are counted for leadDays more.
 func (u usage) growth(days int) float64 {
 	daysToFill := max(0, float64(days)-u.keptDays)
-	return u.musicPerDay*float64(days+marginDays) - float64(u.musicBytes) + u.episodesPerDay*(daysToFill+leadDays)
+	musicGrowth := u.musicPerDay*float64(days+marginDays) - float64(u.musicBytes)
+	return musicGrowth + u.episodesPerDay*(daysToFill+leadDays)
 }
 
 // fitDays returns the most days whose growth fits in the free bytes.
@@ -221,6 +223,7 @@ func usageOf(replays []datedReplay) usage {
 		elapsed += r.Duration
 		if i+1 < len(replays) {
 			// Count the time off the air, up to a day. A longer one is an outage or a step of the clock.
+			// Recorded is when a replay ended, so next began its Duration earlier.
 			next := replays[i+1]
 			elapsed += min(max(next.Recorded.Sub(r.Recorded)-next.Duration, 0), day)
 		}
@@ -241,7 +244,8 @@ func usageOf(replays []datedReplay) usage {
 		return u
 	}
 	sampledDays := float64(sampled) / float64(day)
-	// Less than a day says nothing about the share of episodes, so the rest of that day counts as music.
+	// A sample of less than a day may consist of one show. Its episodes are then taken to be all that
+	// the day has, and the rest of the measured data rate counts as music.
 	u.episodesPerDay = float64(sampledEpisodes) / max(sampledDays, 1)
 	u.musicPerDay = float64(sampledMusic+sampledEpisodes)/sampledDays - u.episodesPerDay
 	return u

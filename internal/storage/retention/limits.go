@@ -23,9 +23,11 @@ type replay struct {
 	keepDays int             // how long its station keeps music; 0 for no limit
 }
 
-// leftArchive reports whether the replay is music that its station no longer keeps. The age counts from the replay's
-// end, so all of it is at least that old.
+// leftArchive reports whether the replay is a radio station's music that is older than keepDays. The
+// age counts from the replay's end, so all of it is at least that old.
 func (r replay) leftArchive() bool {
+	// A replay that was cut on the timeline has the age of an original recording, but can end up to
+	// Overhang later than that recording.
 	age := r.age - r.station.Overhang
 	return r.station.Content == stations.Music && r.keepDays > 0 && age > time.Duration(r.keepDays)*day
 }
