@@ -18,7 +18,7 @@ import (
 
 // cut is a place between two segments. A cut between two parts is at the start of the second.
 type cut struct {
-	part    int           // index in view.parts, or their number for the end
+	part    int           // index in view.parts, or len(view.parts) for the end of the timeline
 	segment uint64        // 0 at the part's start
 	offset  time.Duration // from the start of the part's recording
 }
@@ -31,7 +31,7 @@ func (c cut) compare(o cut) int {
 type draft struct {
 	WantedPart
 	pieces []trim.Piece
-	isRest bool // nobody has asked for it, but its media must go somewhere
+	isRest bool // the edit does not list it, but leaves its media over from an old part
 }
 
 // cutter finds cuts. It keeps the keyframes of one part at a time, because the cuts come in order.
@@ -48,7 +48,7 @@ func (c *cutter) nearest(ctx context.Context, t time.Time) (cut, error) {
 	if i < 0 {
 		return cut{}, nil
 	}
-	e, end := c.parts[i], cut{part: i + 1}
+	e, end := c.parts[i], cut{part: i + 1} // the part, and the cut at its end
 	if err := c.open(ctx, e); err != nil {
 		return end, err
 	}
@@ -72,7 +72,7 @@ func (c *cutter) nearest(ctx context.Context, t time.Time) (cut, error) {
 	}
 	// Choose the nearest of the part's start, its keyframes and its end.
 	offset := e.source.OffsetAt(t)
-	best, distance := cut{part: i}, offset
+	best, distance := cut{part: i}, offset // the part's start is offset away from t
 	for _, p := range c.keyframes {
 		if d := (p.Time - offset).Abs(); d < distance {
 			best, distance = cut{part: i, segment: p.Number, offset: p.Time}, d
@@ -87,7 +87,7 @@ func (c *cutter) nearest(ctx context.Context, t time.Time) (cut, error) {
 // drafts returns the wanted parts that have media, and the rests of the parts that they cover partly.
 func (v *view) drafts(ctx context.Context, wanted []WantedPart) (all []draft, err error) {
 	c := &cutter{view: v}
-	var previous cut
+	var previous cut // the end of the last draft
 	for i, w := range wanted {
 		overlapsPrevious := i > 0 && w.Start.Before(wanted[i-1].End)
 		if !w.Start.Before(w.End) || overlapsPrevious {
@@ -140,7 +140,7 @@ func (v *view) rests(from, to cut) (all []draft) {
 	return all
 }
 
-// pieces returns the media between two cuts.
+// pieces returns the media between two cuts, as one piece for each part that it touches.
 func (v *view) pieces(from, to cut) (all []trim.Piece) {
 	for at := from; at.compare(to) < 0; at = (cut{part: at.part + 1}) {
 		p := trim.Piece{Source: at.part, From: at.segment, To: catalog.NoEndSegment, Start: at.offset}

@@ -21,6 +21,7 @@ func (s *Service) Get(ctx context.Context, stream *catalog.Video, mayManage Acce
 		return Timeline{}, err
 	}
 	listed := v.between(q.From, q.To)
+	// Estimate the times of the talks that the crew did not mark during the broadcast.
 	guess, err := v.guess(ctx, listed, q.Shift)
 	if err != nil {
 		return Timeline{}, err
@@ -76,7 +77,7 @@ func (v *view) describe(e *entry, estimates []slot) Part {
 	if e.locked == lockedMoved {
 		p.Title = "" // the user may not be allowed to see it
 	}
-	if e.source == nil {
+	if e.source == nil { // the recording cannot be played
 		return p
 	}
 	p.Media, p.Spans = "/api/v1/shoal/videos/"+e.Video+"/trim/original.mp4", nil
@@ -86,10 +87,12 @@ func (v *view) describe(e *entry, estimates []slot) Part {
 	if start, end := e.source.Visible(); start > 0 || end < e.source.Duration {
 		p.Trim = &Period{Start: e.source.StartAt(start), End: e.source.EndAt(end)}
 	}
-	// A part in which the timetable has other talks is not ready, even if the crew started its first.
+	// A part is not ready to publish if other talks are estimated to lie within it, because it still
+	// has to be cut.
 	hasOtherTalks := slices.ContainsFunc(estimates, func(s slot) bool { return s.talk != e.Talk && s.overlap(e.period()) > trim.MinGap })
-	isTalk := e.Talk != "" && !slices.Contains(v.refused, e.Talk)
-	p.Publishable = e.Privacy == catalog.Private && isTalk && len(p.Unrecorded) == 0 && !hasOtherTalks
+	// v.refused lists the breaks, and the talks that must not be recorded.
+	isRecordableTalk := e.Talk != "" && !slices.Contains(v.refused, e.Talk)
+	p.Publishable = e.Privacy == catalog.Private && isRecordableTalk && len(p.Unrecorded) == 0 && !hasOtherTalks
 	return p
 }
 

@@ -70,12 +70,13 @@ func (s *Service) Apply(ctx context.Context, stream *catalog.Video, mayManage Ac
 
 // planner turns drafts into a trim.Recut. A draft is a part (a replay) as it would be after the edit.
 // The old parts that change are the Recut's sources, and the new ones its targets. A rest is a draft
-// that the edit does not list, but leaves over from an old part. See doc.go for the other terms.
+// that the edit does not list, but leaves over from an old part. A piece is a target's range of one
+// source. An unrecorded talk is one that is marked Do not record, but whose media may exist anyway.
 type planner struct {
 	*view
 	recut   trim.Recut
-	entries []*entry // of recut.Sources
-	drafts  []*draft // of recut.Targets
+	entries []*entry // entries[i] is the old part of recut.Sources[i]
+	drafts  []*draft // drafts[i] is the draft of recut.Targets[i]; unchanged parts have none here
 }
 
 // plan checks an edit, and returns the Recut that carries it out, with its outcome.
@@ -97,6 +98,7 @@ func (s *Service) plan(ctx context.Context, stream *catalog.Video, mayManage Acc
 			return nil, Preview{}, err
 		}
 	}
+	// Estimate where the talks are in the sources, to find the unrecorded ones that a target may contain.
 	guess, err := v.guess(ctx, p.entries, nil)
 	if err != nil {
 		return nil, Preview{}, err
@@ -128,6 +130,7 @@ func (p *planner) add(ctx context.Context, d *draft, all []draft) error {
 	if keepsMedia && keepsTitle && d.Talk == first.Talk {
 		return nil
 	}
+	// A talk that has left the program is still accepted if it was started or has a part.
 	if d.Talk != "" && p.indexOf(d.Talk) < 0 && !p.isPlaced(d.Talk) {
 		return api.Invalid("parts", "must name talks of the program")
 	}
@@ -202,7 +205,7 @@ func (p *planner) assignVideos() {
 // label decides on a target's texts, and on what limits its audience.
 func (p *planner) label(index int, all []draft, estimates []slot) error {
 	t, d := &p.recut.Targets[index], p.drafts[index]
-	isNew := t.Keeps == trim.NewVideo
+	isNew := t.Keeps == trim.NewVideo // otherwise Keeps is the index of the source whose video t keeps
 	talkChanges := isNew || p.entries[t.Keeps].Talk != t.Talk
 	if talkChanges {
 		t.Labels = p.textsOf(t)
@@ -210,14 +213,15 @@ func (p *planner) label(index int, all []draft, estimates []slot) error {
 	if d.Title != "" {
 		t.Name = &d.Title
 	}
+	// Refused is set for a break or an unrecorded talk. isRefusal is true only for the latter.
 	t.Refused = slices.Contains(p.refused, t.Talk)
 	// If the cut after an unrecorded talk lies inside a source, that talk's captions may trail into t.
 	t.FollowsUnrecorded = index > 0 && p.isRefusal(p.recut.Targets[index-1].Talk) && t.Pieces[0].From > 0
 
 	gainsUnrecorded := p.collectUnrecorded(t, d, all, estimates)
 
-	// The owner may keep a video's audience for media that was trimmed or restricted, but not for a
-	// talk that must not be recorded.
+	// A video becomes private if it gains media that a trim hid (Untrims), or that fewer people could
+	// see. The owner can prevent that with KeepPrivacy, but not for a talk that must not be recorded.
 	t.KeepAudience = d.KeepPrivacy && !isNew
 	becomesRefused := t.Refused && talkChanges
 	if t.KeepAudience && (gainsUnrecorded || becomesRefused) && p.entries[t.Keeps].Privacy != catalog.Private {
@@ -254,7 +258,7 @@ func (p *planner) textsOf(t *trim.Target) trim.Labels {
 		description := talk.Description(p.stream.Name, p.stream.Description)
 		labels := trim.Labels{Name: &talk.Title, Description: &description, Room: &p.stream.Name}
 		if p.isBreak(t.Talk) {
-			labels.Room = new("")
+			labels.Room = new("") // an empty room marks a video that is not a talk
 		}
 		return labels
 	}
@@ -268,7 +272,7 @@ func (p *planner) textsOf(t *trim.Target) trim.Labels {
 
 func (p *planner) preview(ctx context.Context, all []draft, estimates []slot) (Preview, error) {
 	var parts []PlannedPart
-	var positions []int // of the targets in parts
+	var positions []int // for each target, its index in parts
 	for i := range all {
 		index := slices.Index(p.drafts, &all[i])
 		if index < 0 { // the draft is a part that stays as it is

@@ -12,12 +12,14 @@ import (
 // During a broadcast, the crew presses a button to start or end each talk, which normally cuts the
 // recording into parts. This file estimates where the talks are for which that press is missing. It
 // divides each day at its presses into runs, places the missed talks in those runs by their planned
-// times and the shift (how late the program ran), and proposes the resulting slots as parts.
+// times and the shift (how late the program ran), and proposes the resulting slots as parts. An
+// unrecorded talk (isRefusal) is one that is marked Do not record, but whose media may exist anyway.
 
 const (
-	// A talk's part reaches to the next talk if that begins within maxChangeover. Otherwise it gets
-	// overrun beyond its planned end.
-	maxChangeover, overrun = 15 * time.Minute, 5 * time.Minute
+	// maxChangeover is the longest pause before the next talk that stays in a talk's part.
+	maxChangeover = 15 * time.Minute
+	// overrun is how long a talk is assumed to continue after its planned end, if the pause is longer.
+	overrun = 5 * time.Minute
 	// cutTolerance is how far a recording may run past a press without needing a cut; see package talks.
 	cutTolerance = 10 * time.Second
 )
@@ -41,6 +43,7 @@ type guess struct {
 	shift shift // of the first talk that the timetable has placed
 }
 
+// isKnown reports whether the shift could be estimated. Its basis names the evidence that was used.
 func (s shift) isKnown() bool { return s.basis != "" }
 
 // guess places the talks of the days to which some parts belong. If manual is not nil, it is a shift in
@@ -104,12 +107,13 @@ func (v *view) runsOf(ctx context.Context, d *day) (all []run, err error) {
 // there. It does not divide a locked part, or an edited one, which runs past a press on purpose.
 func (v *view) pressedSlots(e *entry) ([]slot, error) {
 	all := []slot{{Period: e.period(), talk: e.Talk}}
+	// If e.Recording differs from e.Session, the part no longer has its session's original recording.
 	if e.locked != "" || e.Edited || e.Recording != e.Session {
 		return all, nil
 	}
 	var keyframes []recording.CutPoint
 	for _, press := range v.presses {
-		// e.Mark is the press at which the part began.
+		// Presses are numbered in order, and e.Mark is the number of the one at which the part began.
 		if press.Number <= e.Mark || !e.source.HasSegment(press.Segment) {
 			continue
 		}
@@ -119,6 +123,7 @@ func (v *view) pressedSlots(e *entry) ([]slot, error) {
 				return nil, err
 			}
 		}
+		// Divide at the first keyframe from the press on, unless that is close to the part's end.
 		i := slices.IndexFunc(keyframes, func(p recording.CutPoint) bool { return p.Number >= press.Segment })
 		if i < 0 || e.source.Duration-keyframes[i].Time <= cutTolerance {
 			continue
@@ -146,6 +151,7 @@ func (v *view) missedTalks(runs []run, index int, s shift) (missed []slot) {
 		if v.isRefusal(t.ID) {
 			needed = min(needed, overrun)
 		}
+		// A placed talk was started by the crew or given a part, and so was not missed.
 		if !v.isPlaced(t.ID) && planned.overlap(runs[index].Period) > needed {
 			missed = append(missed, slot{Period: planned, talk: t.ID})
 		}
@@ -198,7 +204,7 @@ func (v *view) divide(r run, missed []slot, s shift) (all []slot) {
 		}
 		if next.Sub(p.End) > maxChangeover {
 			add(p.talk, p.End.Add(overrun))
-			add("", next)
+			add("", next) // the pause, which belongs to no talk
 		} else {
 			add(p.talk, next)
 		}
@@ -216,7 +222,8 @@ func (v *view) proposal(g guess, listed []*entry) *Proposal {
 		for _, group := range joinable(listed, s.Period) {
 			first, last := group[0], group[len(group)-1]
 			wanted := WantedPart{Start: latest(s.Start, first.Start), End: earliest(s.End, last.End), Talk: s.talk}
-			// Parts that only an outage separates are left as they are.
+			// Propose nothing if the slot covers the whole group, and all of its parts already have the
+			// slot's talk. Such parts are not joined, because only an outage separates them.
 			isWhole := wanted.Start.Equal(first.Start) && wanted.End.Equal(last.End)
 			if isWhole && !slices.ContainsFunc(group, func(e *entry) bool { return e.Talk != s.talk }) {
 				continue

@@ -49,11 +49,14 @@ type view struct {
 	mayManage Access
 	parts     []*entry
 	program   []talks.Talk
-	refused   []string // IDs of breaks, unrecorded talks and talks in doubt
-	presses   []talks.Mark
+	// refused has the IDs of the breaks and the "unrecorded" talks. An unrecorded talk is or may be
+	// marked Do not record. A recording can contain it all the same.
+	refused []string
+	presses []talks.Mark // each time that the crew started or ended a talk
 }
 
-// entry is a part with what opening it has shown.
+// entry is a part (one of the stream's replays, or its running recording), with the results of
+// view.open.
 type entry struct {
 	talks.Part
 	opened bool
@@ -179,7 +182,7 @@ func (v *view) isBreak(talk string) bool {
 	return i >= 0 && program.IsBreak(v.program[i])
 }
 
-// isRefusal reports whether a talk's speaker has refused to be recorded, or may have.
+// isRefusal reports whether a talk is unrecorded: its speaker has refused to be recorded, or may have.
 func (v *view) isRefusal(talk string) bool {
 	return slices.Contains(v.refused, talk) && !v.isBreak(talk)
 }
@@ -188,7 +191,8 @@ func (v *view) wasStarted(talk string) bool {
 	return slices.ContainsFunc(v.presses, func(m talks.Mark) bool { return m.Talk == talk })
 }
 
-// unrecordedIn lists the unrecorded talks that a range of a part may contain.
+// unrecordedIn lists the unrecorded talks that the period p of a part may contain. estimates has the
+// talks' estimated times.
 func (v *view) unrecordedIn(e *entry, p Period, estimates []slot) []string {
 	// Start with the talks that are stored with the part. One that has left the program still
 	// counts, but one that is no longer marked Do not record does not.

@@ -5,7 +5,8 @@ import (
 	"time"
 )
 
-// This file estimates how much later than planned a day's talks took place.
+// This file estimates how much later than planned a day's talks took place. A part is one replay of
+// the stream. A press is the crew's start or end of a talk, and a run is the time between two presses.
 
 const (
 	// nightLength is the pause that separates two days, of recordings or of the program.
@@ -19,10 +20,10 @@ const (
 
 // Values of Proposal.Basis.
 const (
-	basisClock   = "clock"
-	basisPresses = "presses"
-	basisStart   = "start"
-	basisManual  = "manual"
+	basisClock   = "clock"   // the talks are taken to be on time
+	basisPresses = "presses" // from when the crew started a talk
+	basisStart   = "start"   // from when the day's recording started
+	basisManual  = "manual"  // the user has set the shift
 )
 
 // shift is how much later than planned the talks took place. The zero value means that it is unknown.
@@ -35,7 +36,7 @@ type shift struct {
 type day struct {
 	Period
 	parts []*entry
-	shift shift // for talks that no press places
+	shift shift // applies if the crew started no talk of the program that day
 }
 
 // programDay is a series of talks without a night between them.
@@ -48,7 +49,7 @@ type programDay struct {
 func (v *view) days() []*day {
 	var all []*day
 	for _, e := range v.parts {
-		if e.Video == "" {
+		if e.Video == "" { // still being recorded
 			continue
 		}
 		if len(all) == 0 || e.Start.Sub(all[len(all)-1].End) >= nightLength {
@@ -99,11 +100,11 @@ func (d *day) matchByClock(planned []*programDay) {
 		}
 		p.taken, d.shift = true, shift{basis: basisClock}
 		// If only the start is late, it is the stream that began late, and not the talks.
-		start, end := d.Start.Sub(p.Start), d.End.Sub(p.End)
-		ranLate := start > 0 && end >= start/2
-		hasOtherZone := start <= -minZoneError && (end-start).Abs() <= zoneTolerance
+		startDelay, endDelay := d.Start.Sub(p.Start), d.End.Sub(p.End)
+		ranLate := startDelay > 0 && endDelay >= startDelay/2
+		hasOtherZone := startDelay <= -minZoneError && (endDelay-startDelay).Abs() <= zoneTolerance
 		if ranLate || hasOtherZone {
-			d.shift = shift{by: start, basis: basisStart}
+			d.shift = shift{by: startDelay, basis: basisStart}
 		}
 		return
 	}
@@ -121,6 +122,7 @@ func (d *day) matchByOrder(planned []*programDay) {
 // shiftAt returns the shift for the run with the given index: that of the last talk that was started
 // before it, or else of the first one after it, or else the day's.
 func (v *view) shiftAt(d *day, runs []run, index int) shift {
+	// Up to index, each new talk replaces nearest. After it, a talk is taken only if there is none yet.
 	var nearest *run
 	for i := range runs {
 		// A later run of the same talk says nothing about when that talk began.
