@@ -25,8 +25,9 @@ func (n *Node) CatchUp(ctx context.Context) {
 	ctx, cancel := context.WithTimeout(ctx, catchUpTimeout)
 	defer cancel()
 	group := &n.catchUps
-	// A round is one call to Consistent. A round that is already running may have started before
-	// the change that the caller needs, so the caller waits for the next round too.
+	// A round is one call to Consistent. If no round is running, the caller runs one and returns. A
+	// round that is already running may have started before the change that the caller needs. The
+	// caller waits for that round to end, and then runs or waits for a second round.
 	for range 2 {
 		group.mu.Lock()
 		done := group.running

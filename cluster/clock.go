@@ -26,8 +26,10 @@ func (c *stateClock) now(systemTime, stateTime time.Time) time.Time {
 	if s == nil || !s.stateTime.Equal(stateTime) {
 		next := &clockSample{stateTime, time.Now()}
 		if s != nil && stateTime.After(s.stateTime) {
-			// If this change was seen late, backdate the sample to the time when the change should
-			// have arrived, so that the extrapolated time does not fall behind.
+			// The state has a newer timestamp than the sample. expectedAt is the monotonic time at
+			// which the old sample's extrapolation reaches that timestamp. If this node saw the
+			// change slightly later, use expectedAt instead, so that the delay does not set the
+			// extrapolated time back.
 			expectedAt := s.seenAt.Add(stateTime.Sub(s.stateTime))
 			if expectedAt.Before(next.seenAt) && next.seenAt.Sub(expectedAt) < clock.Tolerance {
 				next.seenAt = expectedAt

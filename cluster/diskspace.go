@@ -12,6 +12,9 @@ import (
 
 // The ballast is a file that only occupies disk space. When the disk is full, the node shrinks the
 // file to make room for essential commands (see state.Registry.MarkEssential).
+//
+// The reserve (Config.Reserve) is not a file. It is the amount of free space below which the node
+// accepts only essential commands. The log messages below call the ballast "reserved space".
 
 const (
 	// ballastStepBytes is how many bytes are released from the ballast at a time when the disk is
@@ -35,8 +38,8 @@ func freeSpace(dir string) (int64, error) {
 func (n *Node) checkReserve() error { return n.requireSpace(n.reserve, 0) }
 
 // checkSpaceFor returns an ErrDiskFull if there is too little disk space for the command c.
-// Essential commands may use the reserve and the ballast. If the reserve has been reached, a leader
-// also tries to hand leadership to another node.
+// Essential commands may use the reserve and the ballast. If less than the reserve is free, a
+// leader also tries to hand leadership to another node.
 func (n *Node) checkSpaceFor(c state.Command) error {
 	err := n.checkReserve()
 	if err == nil {
@@ -50,7 +53,7 @@ func (n *Node) checkSpaceFor(c state.Command) error {
 }
 
 // requireSpace returns an ErrDiskFull if the free space plus extraBytes is less than needBytes, or
-// if a write is already waiting for space.
+// if a write to the Raft log (logFull) or to the database (stateFull) is already waiting for space.
 func (n *Node) requireSpace(needBytes, extraBytes int64) error {
 	if n.logFull.Load() || n.stateFull.Load() {
 		return fmt.Errorf("%w: free up space in %s", ErrDiskFull, n.dir)
@@ -84,7 +87,8 @@ func (n *Node) adjustBallast(wantFreeBytes int64) {
 	case free < wantFreeBytes/2 && size > 0:
 		err = ballast.Release(n.dir, wantFreeBytes-free)
 		n.log.Warn("disk is full; using reserved space", "folder", n.dir, "remaining_bytes", ballast.Size(n.dir))
-	// Refill only if the reserve would stay free, with as much as another ballast to spare.
+	// Refill only if the free space covers the reserve, a full ballast, and a margin of the same
+	// size as the ballast.
 	case size < ballast.FullSize && free >= n.reserve+2*ballast.FullSize:
 		err = ballast.Fill(n.dir)
 	}

@@ -94,6 +94,8 @@ func identityError(path string, cause error) error {
 	return &damage.Error{Part: damage.Identity, File: path, Err: fmt.Errorf("read %s: %w. Restore a backup", path, cause)}
 }
 
+// formatVersion returns the version number with which this release writes r. A file with a higher
+// number comes from a newer release.
 func (r identityRecord) formatVersion() int {
 	if r.Resync != nil && r.Resync.Abstain {
 		return resyncVersion
@@ -131,11 +133,15 @@ func (n *Node) updateRecord(change func(*identityRecord)) error {
 	return nil
 }
 
-// recordMembers stores Raft's configuration in node.json if it has changed. While the leader refills
-// an abstaining node's log, the node receives old configurations again. Those are ignored.
+// recordMembers stores Raft's configuration in node.json if the servers have changed. An abstaining
+// node receives old configurations again while the leader refills its log, so such a node ignores a
+// configuration that is older than the stored one.
 func (n *Node) recordMembers(m membership) error {
 	old := n.record.Load().Members
-	if slices.Equal(old.Servers, m.Servers) || n.abstains() && m.Index < old.Index {
+	if slices.Equal(old.Servers, m.Servers) {
+		return nil
+	}
+	if n.abstains() && m.Index < old.Index {
 		return nil
 	}
 	return n.updateRecord(func(r *identityRecord) { r.Members = m })

@@ -9,17 +9,18 @@ import (
 
 const (
 	// beatInterval is the time between heartbeats to a follower, unless Raft's own heartbeat
-	// interval is longer.
+	// interval is longer. A "beat" is a time that is a multiple of beatInterval.
 	beatInterval = retry.Grid
-	// idleRepeatInterval is how often an unchanged request without entries is repeated. The
-	// repetition detects a broken pipeline to a restarted follower.
+	// idleRepeatInterval is how often the leader repeats an unchanged AppendEntries request that
+	// has no entries. Only by sending does the leader notice that a follower has restarted and its
+	// connection is broken.
 	idleRepeatInterval = 2 * beatInterval
 )
 
-// pacer delays the routine requests of a leader until the next multiple of beatInterval, so that
-// they all share one wake-up. On a LAN, Raft would otherwise wake up about 27 times a second for
-// each follower, which would be most of an idle node's CPU time. The delay is safe, because Raft
-// cannot tell it from a slow network.
+// pacer delays a leader's routine requests (heartbeats, and AppendEntries requests without entries)
+// until a beat, so that they all share one wake-up. On a LAN, Raft would otherwise wake up about 27
+// times a second for each follower, which would be most of an idle node's CPU time. The delay is
+// safe, because Raft cannot tell it from a slow network.
 type pacer struct {
 	mu         sync.Mutex
 	changed    chan struct{} // closed and replaced when hurryCount or lastIndex changes
@@ -46,18 +47,18 @@ func (p *pacer) update(change func()) {
 	p.changed = make(chan struct{})
 }
 
-// wait delays a routine request and returns true when the request is due. The due time is the given
-// interval after the previous request, rounded down to a multiple of beatInterval. It returns false
-// early if hurry is in effect or the log has an entry beyond the given index.
+// wait delays a routine request until it is due, and then returns true. The due time is one
+// interval after the last beat at or before previous, the time of the previous request. wait
+// returns false early if hurry is in effect or the log has an entry beyond the given index.
 func (p *pacer) wait(previous time.Time, interval time.Duration, index uint64) bool {
-	sinceLastBeat := previous.Sub(previous.Truncate(beatInterval))
-	beat := time.NewTimer(interval - sinceLastBeat - time.Since(previous))
+	previousPastBeat := previous.Sub(previous.Truncate(beatInterval))
+	beat := time.NewTimer(interval - previousPastBeat - time.Since(previous))
 	defer beat.Stop()
 	for {
 		p.mu.Lock()
-		changed, released := p.changed, p.hurryCount > 0 || p.lastIndex > index
+		changed, mustSendNow := p.changed, p.hurryCount > 0 || p.lastIndex > index
 		p.mu.Unlock()
-		if released {
+		if mustSendNow {
 			return false
 		}
 		select {

@@ -195,7 +195,8 @@ func (o *outgoingReader) WriteTo(w io.Writer) (int64, error) {
 	return io.Copy(w, struct{ io.Reader }{o})
 }
 
-// spill moves the snapshot from the buffer to a file, which receives all further writes.
+// spill moves the bytes received so far from s.buf to the incoming copy's file, which receives all
+// further writes.
 func (s *snapshotSink) spill() (err error) {
 	if s.file, err = os.OpenFile(filepath.Join(s.n.dir, incomingFile), os.O_CREATE|os.O_TRUNC|os.O_RDWR, 0o600); err != nil {
 		return fmt.Errorf("receive snapshot: %w", err)
@@ -239,8 +240,9 @@ func (s snapshotStore) adoptIncoming() error {
 	if err := snap.Persist(ref); err != nil {
 		return err
 	}
-	// Reset the log before clearing incomingKey, because a log that ends before its snapshot would
-	// look truncated after a crash.
+	// If the log ends before the snapshot, delete all of its entries. Do so before dropIncoming
+	// clears incomingKey. Otherwise the next start after a crash would mistake the short log for
+	// damage.
 	first, err1 := s.n.store.FirstIndex()
 	last, err2 := s.n.store.LastIndex()
 	if err := errors.Join(err1, err2); err != nil {
@@ -289,9 +291,10 @@ func (s snapshotStore) resumeInstall() error {
 	if err != nil {
 		return err
 	}
-	// The copy was installed if the database has reached the snapshot's index. It was also installed
-	// if the database is ahead of the log, unless the log was lost to damage, which has the same
-	// effect. A node that has lost its log abstains from voting, which tells the two cases apart.
+	// Either of two signs shows that the copy has replaced the database:
+	//   - The database is ahead of the log. This sign does not count while the node abstains from
+	//     voting, because such a node has lost log entries to damage.
+	//   - The database has reached the snapshot's index.
 	applied := s.n.machine.Applied()
 	wasInstalled := applied > last && !s.n.abstains() || applied >= snap.Meta.Index
 	if wasInstalled {

@@ -31,9 +31,10 @@ type snapshotStore struct{ n *Node }
 type storedSnapshot struct {
 	Meta      raft.SnapshotMeta
 	Reference []byte
-	// Through, if nonzero, is the database's applied index when the snapshot was stored. A database
-	// that is ahead of the log normally indicates a damaged log. Up to this index it does not, because
-	// a copy from another node can be newer than the snapshot for which it was sent.
+	// Through, if nonzero, is the database's applied index when the snapshot was stored. It is set
+	// only if the database was ahead of Meta.Index, as a copy from another node can be. At
+	// start-up, a database that is ahead of the log normally indicates a damaged log. The check in
+	// stores.go allows the database to be ahead up to Through.
 	Through uint64 `json:",omitempty"`
 }
 
@@ -124,7 +125,8 @@ type snapshotSink struct {
 // ID implements raft.SnapshotSink.
 func (s *snapshotSink) ID() string { return s.meta.ID }
 
-// Write implements raft.SnapshotSink.
+// Write implements raft.SnapshotSink. It buffers the data in memory. Data that outgrows
+// maxReferenceSize must be a database copy, so spill moves it to a file.
 func (s *snapshotSink) Write(p []byte) (int, error) {
 	if s.file == nil && s.buf.Len()+len(p) > maxReferenceSize {
 		if err := s.spill(); err != nil {
@@ -137,7 +139,7 @@ func (s *snapshotSink) Write(p []byte) (int, error) {
 	return s.buf.Write(p)
 }
 
-// Close stores the received data. A reference replaces the stored snapshot immediately. A database
+// Close stores the written data. A reference replaces the stored snapshot immediately. A database
 // copy replaces the stored snapshot only after the copy has been installed (see adoptIncoming).
 func (s *snapshotSink) Close() error {
 	if s.done {
@@ -145,7 +147,7 @@ func (s *snapshotSink) Close() error {
 	}
 	s.done = true
 	if s.file == nil && bytes.HasPrefix(s.buf.Bytes(), zstdMagic) {
-		if err := s.spill(); err != nil { // a database copy so small that Write did not spill it
+		if err := s.spill(); err != nil { // only copies are compressed; this one was too small for Write to spill
 			return err
 		}
 	}

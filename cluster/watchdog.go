@@ -39,11 +39,12 @@ func (w *watchdog) slow() bool { return w.slowWrites.Load() > 0 }
 // when the write returns.
 func (w *watchdog) watch(target string) (done func()) {
 	start := time.Now()
-	// Both a timer and done try to set each flag, and only the first succeeds. If the timer was first,
-	// it has counted the write as slow or stalled, and done must take it out again.
-	var slow, stalled atomic.Bool
+	// The write's timers race with done, and each flag decides one race: the first to set the flag
+	// wins. If the timer wins, it adds the write to slowWrites or stalledWrites, and done must
+	// subtract it. If done wins, the timer does nothing.
+	var slowDecided, stallDecided atomic.Bool
 	warn := time.AfterFunc(slowWriteThreshold, func() {
-		if w.isSlowExpected(target) || !slow.CompareAndSwap(false, true) {
+		if w.isSlowExpected(target) || !slowDecided.CompareAndSwap(false, true) {
 			return
 		}
 		w.slowWrites.Add(1)
@@ -51,7 +52,7 @@ func (w *watchdog) watch(target string) (done func()) {
 		w.log.Warn("disk is not responding; changes are paused", "writing", target, "since", start)
 	})
 	stall := time.AfterFunc(w.timeout, func() {
-		if w.isSlowExpected(target) || !stalled.CompareAndSwap(false, true) {
+		if w.isSlowExpected(target) || !stallDecided.CompareAndSwap(false, true) {
 			return
 		}
 		w.stalledWrites.Add(1)
@@ -61,13 +62,13 @@ func (w *watchdog) watch(target string) (done func()) {
 		w.finishedWrites.Add(1)
 		warn.Stop()
 		// If the stall timer has fired and was first to set the flag, take the write out of the count.
-		if !stall.Stop() && !stalled.CompareAndSwap(false, true) {
+		if !stall.Stop() && !stallDecided.CompareAndSwap(false, true) {
 			// The timer may increment the count after this decrement. That is harmless, because the
 			// timer then calls w.changed again.
 			w.stalledWrites.Add(-1)
 			w.changed()
 		}
-		if !slow.CompareAndSwap(false, true) {
+		if !slowDecided.CompareAndSwap(false, true) {
 			w.slowWrites.Add(-1)
 			w.log.Info("disk is responding again", "writing", target, "after", time.Since(start))
 		}

@@ -25,11 +25,12 @@ const (
 	ItemFederation = "federation"
 )
 
-// checklist lists the stolen secrets that Shoal cannot replace by itself, and the new ones that must
-// be handed out. The admin page has a translation for each name.
+// checklist lists the stolen secrets that Shoal cannot replace by itself, and the new ones that
+// must be handed out. Most entries come from r.Grants, the registry of everything that gives
+// access, such as keys and tokens. The admin page translates each entry by its Name.
 func (r *Revoker) checklist(ctx context.Context, keptStreamKeys bool) (items []control.ChecklistItem) {
-	ofGrants := r.Grants.Advise(ctx, grants.Event{Type: grants.Theft, KeepStreamKeys: keptStreamKeys})
-	for _, advice := range slices.Concat(firstAdvice, ofGrants, lastAdvice) {
+	grantAdvice := r.Grants.Advise(ctx, grants.Event{Type: grants.Theft, KeepStreamKeys: keptStreamKeys})
+	for _, advice := range slices.Concat(firstAdvice, grantAdvice, lastAdvice) {
 		items = append(items, control.ChecklistItem{Name: advice.Item, Text: advice.Text})
 	}
 	return items

@@ -65,9 +65,9 @@ func listSigningKeys(ctx context.Context, v grants.View) ([]grants.Grant, error)
 
 // replaceSigningKeys replaces the instance's secrets and ACME account keys, and ends all logins.
 func (s *Service) replaceSigningKeys(ctx context.Context, _ grants.Revocation) error {
-	// Start with the ACME keys. ResetSecrets changes the grant's Version, after which a retried
-	// restore would consider the grant revoked and would not call this function again. If the ACME
-	// step came later and failed, it would never be repeated.
+	// Replace the ACME keys first. A retried restore calls this function again only while the
+	// grant's Version is unchanged, and ResetSecrets changes the Version. A failed ACME step after
+	// ResetSecrets would therefore never be repeated.
 	if s.ReplaceACMEKeys != nil {
 		if err := s.ReplaceACMEKeys(ctx); err != nil {
 			return err

@@ -36,8 +36,8 @@ func (s *Service) Join(ctx context.Context, req control.JoinRequest) error {
 // Pair returns a pairing code with which a member of another cluster can add this node (see
 // agent.Agent.AwaitPairing). It implements control.Node.
 func (s *Service) Pair(ctx context.Context, discard bool) (control.Pairing, error) {
-	// checkJoin refuses a join that would hide this node's data, unless the caller has agreed to
-	// discard the data. In that case an unreadable catalog is no obstacle either.
+	// A join moves this node's data aside. Without discard, checkJoin therefore refuses if the node
+	// has data or its catalog is unreadable. With discard, only the recordings disk is checked.
 	checkJoin := func(ctx context.Context) error {
 		hasData, err := s.hasData(ctx)
 		switch {
@@ -52,8 +52,8 @@ func (s *Service) Pair(ctx context.Context, discard bool) (control.Pairing, erro
 }
 
 // checkDiscard returns an error if a join would discard this node's catalog while the recordings
-// disk is unavailable. The recordings could then not be moved aside with the catalog, and the new
-// cluster would import them as videos when the disk returns.
+// disk is unavailable. The join could not move the recordings aside, and the new cluster would
+// import them as videos when the disk returns. If discards is false, there is nothing to check.
 func (s *Service) checkDiscard(discards bool) error {
 	if err := s.Store.Err(); err != nil && discards {
 		return fmt.Errorf("cannot set this node's recordings aside: %w", err)

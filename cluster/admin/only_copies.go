@@ -76,7 +76,8 @@ func (s *Service) summarize(ctx context.Context, all []replica.OnlyCopy) onlyCop
 	return summary
 }
 
-// titleOf returns the title of a recording's video or running stream, or else the session's UUID.
+// titleOf returns the title of a recording's video or running stream, or else the recording's UUID
+// (only.Session).
 func (s *Service) titleOf(ctx context.Context, only replica.OnlyCopy) string {
 	video, err := s.Catalog.VideoOfRecording(ctx, only.Session)
 	if err != nil {
@@ -88,6 +89,7 @@ func (s *Service) titleOf(ctx context.Context, only replica.OnlyCopy) string {
 	return video.Name
 }
 
+// streamOf returns the live stream that is being recorded under the given UUID.
 func (s *Service) streamOf(ctx context.Context, session string) (catalog.Video, error) {
 	found, err := s.Catalog.Session(ctx, session)
 	if err != nil {

@@ -106,8 +106,8 @@ type Agent struct {
 func Open(ctx context.Context, opts Options) (_ *Agent, err error) {
 	a := &Agent{opts: opts, log: opts.Log}
 	defer func() {
-		// If a file is damaged but the node has peers, mark the error, so that the operator is told
-		// to rejoin the cluster instead of restoring a backup.
+		// If a file is damaged and the node has peers, set Member in the error. The operator is
+		// then told to rejoin the cluster instead of restoring a backup.
 		if e, ok := errors.AsType[*damage.Error](err); ok && len(a.savedPeers.Peers) > 0 {
 			e.Member = true
 		}
@@ -142,8 +142,8 @@ func Open(ctx context.Context, opts Options) (_ *Agent, err error) {
 			return nil, fmt.Errorf("complete forced promotion: %w", err)
 		}
 	}
-	// promotedFile exists until the set-up after a forced promotion has succeeded. It holds the ID
-	// of the lost voter that this node replaces, if there is one.
+	// The renamed file, promotedFile, exists until AwaitState has completed the set-up after the
+	// promotion. The file holds the ID of the lost voter that this node replaces, or is empty.
 	marker, markerErr := os.ReadFile(filepath.Join(opts.Data, promotedFile))
 	a.promoted = !errors.Is(markerErr, fs.ErrNotExist)
 	a.lostVoter = string(marker)

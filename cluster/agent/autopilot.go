@@ -82,7 +82,8 @@ func (c autopilotCluster) Members(ctx context.Context) ([]autopilot.Member, erro
 // Applied implements autopilot.Cluster.
 func (c autopilotCluster) Applied() uint64 { return c.node.Index() }
 
-// Check implements autopilot.Cluster.
+// Check implements autopilot.Cluster. It makes every node compare its state's checksum with the
+// leader's.
 func (c autopilotCluster) Check(ctx context.Context) error { return c.node.Compare(ctx) }
 
 // Raise implements autopilot.Cluster. It migrates the state to the highest versions that all

@@ -70,10 +70,10 @@ func isMissing(path string) bool {
 	return errors.Is(err, fs.ErrNotExist)
 }
 
-// newestPeers chooses between the saved peer list and peers, which was read from the database at or
-// after index. The saved list wins if it is newer, which happens when the database has lost
-// changes. Otherwise newestPeers returns peers and, if they differ from the saved list, queues them
-// for savePeers. The caller must hold a.peersMu.
+// newestPeers returns the newer of two peer lists: a.savedPeers, and the argument peers, which the
+// caller has read from the database at or after the given log index. The saved list is newer only
+// if the database has lost changes. If the database's list is newer and differs, it replaces
+// a.savedPeers, and the next call of savePeers writes it to disk. The caller must hold a.peersMu.
 func (a *Agent) newestPeers(index uint64, peers []join.Peer) []join.Peer {
 	if index < a.savedPeers.Index {
 		return a.savedPeers.Peers

@@ -44,8 +44,9 @@ func (a *Agent) selfRecord() members.Node {
 		n.RTMP = a.opts.RTMP()
 	}
 	n = WithVersions(n, a.opts.Registry)
-	// Replace the highest command set (Command[1]) and the schemas with what the node may announce
-	// now. That is less than this build supports while Options.HoldVersions postpones migrations.
+	// WithVersions has filled in everything that this build supports. While Options.HoldVersions
+	// postpones migrations, the node must announce lower versions. SupportedVersions takes that
+	// into account, so use it for the highest command set (Command[1]) and the schemas.
 	supported := a.node.SupportedVersions()
 	n.Command[1], n.Schemas = supported.Commands, supported.Schemas
 	return n

@@ -27,8 +27,9 @@ var (
 // UnreachableVoter returns the ID of the cluster's only voter if this node cannot reach it and could
 // take its place (see TakeOver). Otherwise it returns "".
 func (a *Agent) UnreachableVoter() string {
-	// A rejected node has missed a takeover by another node, and must not start a rival cluster.
-	// A witness cannot take over either, because it carries no media (Carries is false).
+	// No takeover is needed on a standalone node or with a quorum. Rejected means that this node
+	// was removed or has missed another takeover, so it must not start a rival cluster. Carries is
+	// false for a witness, which only votes and cannot serve media.
 	if a.Standalone() || a.node.Quorum() || a.Rejected() || !a.Carries() {
 		return ""
 	}
@@ -39,8 +40,9 @@ func (a *Agent) UnreachableVoter() string {
 	return voters[0].ID
 }
 
-// TakeOver is like PromoteAlone, for an only voter that is lost for good. After the next Open, the
-// caller removes that voter with RemoveLostVoter. All secrets stay as they are.
+// TakeOver requests that this node replace the cluster's only voter, which is lost for good. As
+// with PromoteAlone, the node becomes the only voter at the next Open. The caller must then remove
+// the lost voter with RemoveLostVoter. Keys and other secrets are not replaced.
 func (a *Agent) TakeOver(lostVoter string) error {
 	if lostVoter == "" || lostVoter != a.UnreachableVoter() {
 		return errNoTakeover
@@ -53,7 +55,8 @@ func (a *Agent) TakeOver(lostVoter string) error {
 }
 
 // RemoveLostVoter completes a TakeOver and returns the ID of the removed node, or "" if no takeover
-// is in progress. It is meant for the set-up in AwaitState, which a crash causes to be repeated.
+// is in progress. Call it from the setUp function that is passed to AwaitState. The takeover stays
+// in progress until setUp succeeds, so the removal is repeated after a crash.
 func (a *Agent) RemoveLostVoter(ctx context.Context) (string, error) {
 	if a.lostVoter == "" {
 		return "", nil

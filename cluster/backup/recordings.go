@@ -29,6 +29,8 @@ func (t Target) addRecordings(unpacked, recordings string) error {
 			}
 		default:
 			const noSizeLimit = math.MaxInt64
+			// Merge the unpacked recording into the existing one. The temporary directory starts
+			// with a dot, so that a later call does not mistake it for a recording.
 			staging := filepath.Join(unpacked, "."+e.Name())
 			err := recording.MergeDir(context.Background(), from, to, staging, noSizeLimit)
 			// A failure is only logged, so that one damaged recording cannot keep the node from starting.

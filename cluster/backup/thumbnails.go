@@ -29,7 +29,8 @@ type thumbnailSummary struct {
 	Missing int `json:"missing"`
 }
 
-// writeThumbnails writes the thumbnails that fit within the limits, and then their summary.
+// writeThumbnails writes the thumbnails that fit within the limits, and then a thumbnailSummary. It
+// counts the written and the omitted thumbnails in summary, which describes the whole backup.
 func (bw *writer) writeThumbnails(src Source, summary *Summary) error {
 	remaining := maxThumbnailTotal
 	for p, err := range src.Pictures {
@@ -38,11 +39,14 @@ func (bw *writer) writeThumbnails(src Source, summary *Summary) error {
 		}
 		content, err := p.read()
 		switch {
-		case errors.Is(err, fs.ErrNotExist), err == nil && int64(len(content)) > min(remaining, maxThumbnailSize):
+		case errors.Is(err, fs.ErrNotExist):
 			summary.Missing++
 			continue
 		case err != nil:
 			return fmt.Errorf("%s: %w", p.Name, err)
+		case int64(len(content)) > min(remaining, maxThumbnailSize):
+			summary.Missing++ // too large by itself, or for the remaining total
+			continue
 		}
 		if err := bw.writeBytes(section{thumbnailSection, p.Name}, content); err != nil {
 			return fmt.Errorf("%s: %w", p.Name, err)

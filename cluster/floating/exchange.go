@@ -9,7 +9,8 @@ import (
 	"shoal/internal/network/rpc"
 )
 
-// Service is the node-to-node service on which Keeper.Serve receives reports.
+// Service is the node-to-node service on which Keeper.Serve receives reports. A report is the
+// status that each node sends to the others, so that they can elect the holder of the floating IP.
 const Service = "floating-ip"
 
 const (
@@ -55,22 +56,23 @@ func (k *Keeper) Serve(node string, c net.Conn) {
 	}
 }
 
-// peerReports returns the reports about addr from the nodes that are reachable.
+// peerReports returns the reports about addr from the nodes that are reachable. It also removes
+// expired reports and those of unreachable nodes from k.received.
 func (k *Keeper) peerReports(addr netip.Addr) reports {
 	peers := k.opts.Peers()
 	k.mu.Lock()
 	defer k.mu.Unlock()
-	all, current := reports{}, map[string]message{}
+	aboutAddr, unexpired := reports{}, map[string]message{}
 	for _, id := range peers {
 		if m, ok := k.received[id]; ok && time.Since(m.receivedAt) < reportLifetime {
-			current[id] = m
+			unexpired[id] = m
 			if m.Address == addr {
-				all[id] = m.report
+				aboutAddr[id] = m.report
 			}
 		}
 	}
-	k.received = current
-	return all
+	k.received = unexpired
+	return aboutAddr
 }
 
 // send sends r to all peers, if it has changed or reportInterval has passed. It ignores errors,

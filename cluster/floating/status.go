@@ -35,14 +35,18 @@ func (s Status) Problem(node string) Problem {
 	return r.Problem
 }
 
-// publish makes the nodes' reports available to Status, and logs a new problem.
+// publish makes the nodes' reports available to Status, and logs this node's problem if it is new.
+// Run calls it in each election round, before the round's report is sent.
 func (k *Keeper) publish(all reports) {
 	k.mu.Lock()
+	// The reports are about currentSetting, the copy with which this round started. Discard them if
+	// Set has changed the address since.
 	if k.setting.Address == k.currentSetting.Address {
 		k.lastReports = all
 	}
 	k.mu.Unlock()
-	// k.sent is the previous report, so each problem is logged once. Being a witness is no fault.
+	// k.sent still holds this node's report of the previous round, so a lasting problem is logged
+	// only once. A witness never holds the address, which needs no warning.
 	if p := all[k.opts.Self].Problem; p.Code != k.sent.Problem.Code && p.Code != "" && p.Code != Witness {
 		k.opts.Log.Warn("floating IP has a problem on this node", "address", k.currentSetting.Address, "error", p)
 	}

@@ -56,7 +56,8 @@ type checkpoint struct {
 	rowSum  stateSum
 }
 
-// hash identifies the state. It omits the index, because states are compared at the same index.
+// hash identifies the state for comparisons between nodes. It omits the index, because states are
+// compared at the same index.
 func (c checkpoint) hash() string {
 	b := binary.BigEndian.AppendUint64([]byte("shoal state 1\n"), uint64(c.time))
 	h := sha256.Sum256(append(b, c.rowSum.bytes()...))
@@ -64,6 +65,7 @@ func (c checkpoint) hash() string {
 }
 
 // checksum returns the checksum of the checkpoint itself, which is stored in the column meta.seal.
+// It detects damage to the stored checkpoint, whereas rowSum detects damage to all other rows.
 func (c checkpoint) checksum() []byte {
 	b := binary.BigEndian.AppendUint64([]byte("shoal seal 1\n"), c.applied)
 	b = binary.BigEndian.AppendUint64(b, uint64(c.time))

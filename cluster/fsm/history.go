@@ -1,7 +1,8 @@
 package fsm
 
-// hashHistory is the number of past hashes that a machine keeps. A Check must arrive within that
-// many entries.
+// hashHistory is the number of past hashes that a machine keeps. A Check command carries the
+// leader's hash at an earlier log index. A node can compare that hash with its own only if the
+// Check is applied within this many entries of that index.
 const hashHistory = 1024
 
 // recentHashes is an in-memory ring of the hashes after the latest entries.

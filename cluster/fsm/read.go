@@ -61,8 +61,9 @@ func (m *Machine) Hash(ctx context.Context) (hash string, index uint64, err erro
 }
 
 // CheckCommand returns the command with which the leader makes the other nodes compare their states
-// with its own. It uses the running checksum, so it costs nothing. A node compares only if the
-// command is applied within 1,024 entries and the node has not restarted in between.
+// with its own. It scans no rows, because the machine updates the checksum with every change. Each
+// node keeps only its last 1,024 hashes (hashHistory), and only in memory. A node skips the
+// comparison if it no longer has the hash for the command's index.
 //
 // Different SQLite versions may store different text for an altered table, which changes the hash.
 // The cluster therefore migrates its schemas only when all nodes run the same version.

@@ -17,8 +17,10 @@ type tableCache struct {
 	exists        sync.Map // a bool for each table name
 }
 
-// wrap returns a Querier that uses the cache if no migration remains. The transaction must not have
-// read anything yet, so that its view is at least as new as the active versions.
+// wrap returns a Querier that uses the cache, or tx itself if a migration remains. The active
+// argument holds the versions that the database has reached. tx must not have read anything yet.
+// SQLite fixes a transaction's view at its first read, and a view from before the last migration
+// would fill the cache with outdated answers.
 func (c *tableCache) wrap(tx *sql.Tx, active state.Versions) state.Querier {
 	if !c.isMigrated.Load() {
 		if !active.Covers(c.finalVersions) {

@@ -17,9 +17,10 @@ const (
 	maxPageSize        = 1 << 16
 )
 
-// inspectWAL reports whether a write-ahead log is unreadable or has an invalid header, and whether
-// it has a commit after an invalid frame. SQLite silently ignores everything from the first invalid
-// byte on.
+// inspectWAL looks for two faults in a write-ahead log (WAL). The damaged result is true if the WAL
+// is unreadable or has an invalid header. The hasGap result is true if a commit follows an invalid
+// frame. SQLite silently ignores everything from the first invalid byte on, so it would lose that
+// commit.
 func inspectWAL(wal io.Reader) (damaged, hasGap bool) {
 	r, be := bufio.NewReaderSize(wal, maxPageSize), binary.BigEndian
 	header := make([]byte, walHeaderSize)

@@ -35,14 +35,15 @@ func (s *Server) BeginRotation(ctx context.Context, self string, memberIDs []str
 	if err != nil {
 		return nil, err
 	}
-	// Sealing the same key again yields different ciphertext, which serves as the identifier of
-	// this rotation.
+	// Sealing the current CA's key again yields a new ciphertext. That ciphertext, r.replaces,
+	// identifies this rotation.
 	r := &Rotation{server: s, secret: ca.NewSecret(), memberIDs: memberIDs}
 	if r.replaces, err = currentCA.Seal(creds.Secret); err != nil {
 		return nil, err
 	}
-	// Store the current CA again with the new ciphertext. Commit succeeds only while its own
-	// ciphertext is stored, so this cancels all earlier rotations.
+	// Store the current CA again, with r.replaces as its sealed key. A rotation's Commit succeeds
+	// only while the stored sealed key equals that rotation's replaces field, so this cancels all
+	// earlier rotations.
 	if err := s.members.ReplaceAuthority(ctx, authority.Sealed, authority.Certificate, r.replaces, memberIDs); err != nil {
 		return nil, err
 	}

@@ -38,8 +38,8 @@ func readSuccessor(dir string) (next *successor, err error) {
 	return next, err
 }
 
-// adoptSuccessor adopts the successor's credentials if they are from the given CA, and reports
-// whether it did.
+// adoptSuccessor makes the stored successor (c.next) the current credentials in c, if it was issued
+// by the CA with the given certificate. It reports whether it did, and leaves c.next set.
 func (c *Credentials) adoptSuccessor(authority []byte) bool {
 	if c.next == nil || !bytes.Equal(c.next.Authority, authority) {
 		return false
@@ -86,8 +86,11 @@ func (s *Store) activate(c Credentials) error {
 
 // setSuccessor stores credentials from a new CA, and starts trusting and presenting them alongside
 // the current credentials. The committed function returns the CA in the replicated state.
-// setSuccessor returns members.ErrRotationConflict in two cases: the stored successor has been
-// committed but the node has not switched to it yet, or a newer rotation has superseded next.
+//
+// setSuccessor returns members.ErrRotationConflict in two cases:
+//   - The cluster has already changed to the CA of the stored successor (c.next), and this node
+//     still has to complete SwitchAuthority.
+//   - A newer rotation has begun since next was issued.
 func (s *Store) setSuccessor(next successor, committed func() (members.Authority, error)) error {
 	s.writeMu.Lock()
 	defer s.writeMu.Unlock()
@@ -96,10 +99,10 @@ func (s *Store) setSuccessor(next successor, committed func() (members.Authority
 		return err
 	}
 	c, _ := s.Have()
-	switching := c.next != nil && bytes.Equal(c.next.Authority, authority.Certificate)
+	isSwitchPending := c.next != nil && bytes.Equal(c.next.Authority, authority.Certificate)
 	// Each rotation begins by storing a newly encrypted copy of the current CA's key (Sealed), and
 	// puts the same bytes in Replaces. If the two differ, another rotation has begun since.
-	if switching || !bytes.Equal(authority.Sealed, next.Replaces) {
+	if isSwitchPending || !bytes.Equal(authority.Sealed, next.Replaces) {
 		return members.ErrRotationConflict
 	}
 	c.next = &next

@@ -17,7 +17,8 @@ var ErrRotationConflict = &state.Refusal{
 // RegisterRotation adds the command of ReplaceAuthority to reg.
 func RegisterRotation(reg *state.Registry) { reg.AddSince(state.CommandSet030, replaceAuthority{}) }
 
-// replaceAuthority replaces the CA and deletes the join tokens.
+// replaceAuthority replaces the cluster's certificate authority (CA) and deletes the join tokens. A
+// "sealed" key is the CA's private key in encrypted form.
 type replaceAuthority struct {
 	Old         []byte   `json:"old"` // the sealed key to replace
 	Certificate []byte   `json:"certificate"`
@@ -32,6 +33,7 @@ func (r replaceAuthority) Apply(tx *state.Tx) (any, error) {
 	if err != nil {
 		return nil, err
 	}
+	// Refuse if the cluster has a member that the proposer did not list.
 	if slices.ContainsFunc(ids, func(id string) bool { return !slices.Contains(r.Members, id) }) {
 		return nil, ErrRotationConflict
 	}

@@ -88,8 +88,9 @@ func (c claimCommand) Apply(tx *state.Tx) (any, error) {
 	}
 	m := c.start(&r)
 	m.Epoch++
-	// Store the end of the reservation as the start of the next epoch. The began columns keep the
-	// start of this epoch, so that a retry can return it.
+	// Store the end of the reservation as the start of the next epoch. The began columns
+	// (startSegment and startDiscontinuities in claimRow) keep the start of this epoch, so that a
+	// retry can return it.
 	if err := m.advanced(c.Spare).save(tx); err != nil {
 		return nil, err
 	}
@@ -102,8 +103,9 @@ func (c claimCommand) Apply(tx *state.Tx) (any, error) {
 // and otherwise the later of c.Cursor and the end of the last reservation.
 func (c claimCommand) start(r *claimRow) streamMark {
 	m := r.streamMark
-	// Ignore the cursor if it is missing, belongs to another epoch, or lies before the start of the
-	// last epoch. Such a cursor does not show how far the last epoch got.
+	// m is the end of the last reservation. Use it if the cursor is missing, belongs to another
+	// epoch, or lies before the start of the last epoch. Such a cursor does not show how far the
+	// last epoch got.
 	if c.Cursor == nil || c.Cursor.Epoch != m.Epoch || c.Cursor.Segment < r.startSegment {
 		return m
 	}

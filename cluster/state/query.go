@@ -19,13 +19,13 @@ func ScanColumn[T any](r Row) (v T, err error) {
 }
 
 // Get runs f on a consistent view of the state and returns its result. The value is zero if there
-// is an error. It is also zero if r does not call f, which a TableReader does not while its table has
-// not been created yet.
+// is an error. The value is also zero if r is a TableReader whose table does not exist yet, because
+// such a reader does not call f.
 func Get[T any](ctx context.Context, r Reader, f func(Querier) (T, error)) (T, error) {
 	return Find(ctx, r, nil, f)
 }
 
-// Find is like Get, but if r does not call f, it returns the given "not found" error.
+// Find is like Get, but returns errMissing if r does not call f.
 func Find[T any](ctx context.Context, r Reader, errMissing error, f func(Querier) (T, error)) (T, error) {
 	var v, zero T
 	if err := r.Read(ctx, func(q Querier) (err error) {

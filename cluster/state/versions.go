@@ -64,9 +64,9 @@ var ErrNotYet = &Refusal{
 	Text: "This action requires a newer version of Shoal on every node. Upgrade all nodes; \"shoal cluster status\" lists their versions.",
 }
 
-// Newest proposes alternative versions of a command in turn, and stops at the first that does not
-// fail with ErrNotYet. The versions must be ordered from newest to oldest, and the last version
-// must always be active. A program can thus use a new command and still work with older nodes.
+// Newest proposes alternative forms of a command in turn, and stops at the first that does not fail
+// with ErrNotYet. The alternatives must be ordered from newest to oldest, and every node must
+// support the last one. A program can thus use a new command and still work with older nodes.
 func Newest(ctx context.Context, p Proposer, alternatives ...Command) (v any, err error) {
 	for _, c := range alternatives {
 		if v, err = p.Propose(ctx, c); !errors.Is(err, ErrNotYet) {

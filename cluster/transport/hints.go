@@ -32,7 +32,8 @@ func (t *Transport) Suggest(node string, addresses []string) {
 type guestKey struct{}
 
 // guestLinks returns p's guest connections whose address has since been recorded as a member's
-// address. They keep the lower limits until they are closed. The caller must hold t.mu.
+// address. Such a connection keeps a guest's limits, so SetPeers closes it to have it dialed again.
+// The caller must hold t.mu.
 func (t *Transport) guestLinks(p *peer) (links []*link) {
 	p.mu.Lock()
 	defer p.mu.Unlock()

@@ -11,11 +11,12 @@ import (
 	"shoal/internal/network/carrier"
 )
 
-// stream is a stream of a link, addressed by node IDs. Like *net.TCPConn, it also has CloseWrite.
+// stream is one bidirectional stream on a link, which is a QUIC or TCP connection to a peer. Its
+// addresses are node IDs. Like *net.TCPConn, it also has CloseWrite.
 type stream struct {
 	carrier.Stream
 	link      *link
-	preferred linkKind // for the service, if this node opened the stream
+	preferred linkKind // the best kind of link for the stream's service; set only on the side that opened it
 	closeOnce sync.Once
 }
 
