@@ -11,7 +11,8 @@ import (
 	"shoal/firmware/update"
 )
 
-// updateService installs updates, and confirms or rolls back a new version after its trial boot.
+// updateService installs updates. The first boot of a new version is a trial: the service confirms
+// the version if the node stays healthy, and otherwise rolls it back.
 func updateService(flags *flag.FlagSet) func(*server) error {
 	timeout := flags.Duration("trial-timeout", 10*time.Minute,
 		"roll back an update that is not confirmed within this time (SHOAL_TRIAL_TIMEOUT)")
@@ -20,7 +21,8 @@ func updateService(flags *flag.FlagSet) func(*server) error {
 	offline := flags.Bool("trial-offline", os.Getenv("SHOAL_TRIAL_OFFLINE") == "1",
 		"confirm an update even if the board has lost its network (SHOAL_TRIAL_OFFLINE=1)")
 	// Copy the environment variables into the flags. The command line is parsed later, so it
-	// overrides them. This function cannot fail, so the returned function reports an invalid value.
+	// overrides them. updateService has no error result, so it keeps an invalid value in envErr,
+	// and the function that it returns reports the error.
 	var envErr error
 	for name, variable := range map[string]string{"trial-timeout": "SHOAL_TRIAL_TIMEOUT", "trial-settle": "SHOAL_TRIAL_SETTLE"} {
 		if value := os.Getenv(variable); value != "" && flags.Set(name, value) != nil {

@@ -20,7 +20,8 @@ var doctorCommand = command{
 
 // runDoctor checks this machine, or with --capacity measures how many viewers it can serve.
 func runDoctor(ctx context.Context, c *invocation) error {
-	// Add the network settings that the node has stored on top of its configuration.
+	// Network settings that were confirmed in the admin pages are stored apart from the
+	// configuration. Add them, so that the checks see what the node uses.
 	cfg := netconfig.ConfirmedConfig(c.cfg)
 	if c.opts["capacity"] != "true" {
 		return doctor.Run(ctx, c.out, cfg)
