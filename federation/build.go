@@ -55,9 +55,12 @@ func (s *Service) buildIdentity(ctx context.Context) (err error) {
 	return nil
 }
 
-// recordDomain stores the host of BaseURL as the instance's domain. If the domain is provisional
-// and no follow depends on the recorded domain, it stores nothing. It returns follows.ErrDomain if
+// recordDomain stores the host of BaseURL as the instance's domain. It returns follows.ErrDomain if
 // followers know the instance by another domain.
+//
+// A provisional domain comes from a configuration change that may be rolled back. While no follow
+// exists, such a domain is not stored, and ConfirmDomain stores it later. If a follow exists, the
+// domain is passed to RecordDomain anyway, so that a conflict is reported.
 func (s *Service) recordDomain(ctx context.Context, isProvisional bool) error {
 	ctx, cancel := context.WithTimeout(ctx, setDomainTimeout)
 	defer cancel()
@@ -87,8 +90,9 @@ func (s *Service) ConfirmDomain(ctx context.Context) {
 
 // buildOutbound builds the parts that send activities and serve mirrored videos.
 //
-// Delivery renders each change log entry through a chain of Tellers. The mirror exchange handles
-// entries about mirrors and passes the rest to discussion. Discussion handles entries about
+// The change log lists the local changes that followers must be sent. Delivery converts each entry
+// to activities through a chain of three renderers (the Teller options). The mirror exchange
+// handles entries about mirrors and passes the rest to discussion. Discussion handles entries about
 // comments and passes the rest to the publisher.
 func (s *Service) buildOutbound() (err error) {
 	opts, publisher := s.o, s.publisher
@@ -216,14 +220,16 @@ func (o outbox) Post(ctx context.Context, inbox, actor string, body []byte) erro
 	return o.s.delivery.Post(ctx, inbox, actor, body)
 }
 
-// urgentOutbox is an outbox for follows and their answers. A user is waiting for those activities,
-// so posting one also ends the backoff of a failing host.
+// urgentOutbox is an outbox for follows and their answers. Delivery normally waits longer and
+// longer between attempts to reach a failing host. A user is waiting for these activities, so Post
+// also requests an immediate attempt.
 type urgentOutbox struct{ outbox }
 
 func (o urgentOutbox) Post(ctx context.Context, inbox, actor string, body []byte) error {
 	err := o.outbox.Post(ctx, inbox, actor, body)
 	if err == nil {
-		// An error is ignored, because the activity is queued and will be sent when the backoff ends.
+		// An error is ignored, because the activity is queued and will be sent at the next
+		// scheduled attempt.
 		_ = o.s.delivery.Retry(ctx, activitypub.HostOf(inbox))
 	}
 	return err

@@ -34,8 +34,9 @@ func (d Downloads) FileSizes(v *catalog.Video) (main, audio int64) {
 	return sizes.Main, sizes.Audio
 }
 
-// WebVideoSizes is like FileSizes, for a replay's ordinary MP4 files. It implements
-// rest.WebVideoDownloads.
+// WebVideoSizes is like FileSizes, for a replay's web videos. Those are ordinary (progressive) MP4
+// files, whereas the files of FileSizes are fragmented. The ok result is false until every node
+// runs release 0.7.0 or later and can serve them. It implements rest.WebVideoDownloads.
 func (d Downloads) WebVideoSizes(v *catalog.Video) (main, audio int64, ok bool) {
 	if d.Cluster == nil || d.Cluster.Versions().Commands < state.CommandSet070 {
 		return 0, 0, false

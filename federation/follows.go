@@ -68,8 +68,8 @@ func (f followSources) Forget(ctx context.Context, remoteActor string) error {
 func (s *Service) crawlTargets(node delivery.Leader) func(context.Context) ([]string, error) {
 	return func(ctx context.Context) (ids []string, err error) {
 		accepted := follows.Accepted
-		// The total starts at 1 only so that the first page is read. Each page reports the real
-		// total.
+		// Read the accepted outgoing follows page by page. The total starts at 1 only so that the
+		// first page is read. Each page reports the real total.
 		for total := 1; node.Leads() && len(ids) < total; {
 			var page []follows.Follow
 			oldestFirst := follows.Filter{State: &accepted, Start: len(ids), Count: 100, Old: true}

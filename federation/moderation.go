@@ -39,12 +39,14 @@ type commentAdapter struct {
 	addrs activitypub.Addresses // zero if federation is disabled
 }
 
-// Comment looks up a comment by its ActivityPub ID, or by its numeric ID if id is "". It implements
-// moderation.Comments.
+// Comment looks up a comment by id, its ActivityPub ID. If id is "", it uses number, the comment's
+// ID in the database. It implements moderation.Comments.
 func (ca commentAdapter) Comment(ctx context.Context, number int64, id string) (moderation.Comment, error) {
 	var c comments.Comment
 	var err error
-	// The ActivityPub ID of a local comment ends in "/comments/" and the numeric ID.
+	// A local comment is stored without an ActivityPub ID, so take its number from the URL. That is
+	// the video's URL followed by "/comments/NUMBER". Place parses a local URL, and Below and At
+	// give the path segments after the video.
 	localURL, isLocal := ca.addrs.Place(id)
 	if isLocal && localURL.Kind == activitypub.VideoPlace && localURL.At(0) == "comments" && len(localURL.Below) == 2 {
 		if number, err = strconv.ParseInt(localURL.At(1), 10, 64); err != nil {

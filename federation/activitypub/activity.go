@@ -134,15 +134,17 @@ func (a *Activity) ViewForm() ViewForm {
 	// A view is permanent, whereas a viewer is counted only until the expiry time.
 	case a.Expires == nil:
 		return ViewCount
+	// A Counter of the type interactionView is only a weight (see Together), not a total.
 	case a.Result == nil, a.Result.InteractionType == interactionView:
 		return ViewViewer
 	}
 	return ViewCounter
 }
 
-// Together sets the weight of a View and returns the activity. The View then represents n views or
-// viewers instead of one. PeerTube instances, including those that receive it by forwarding, still
-// count it as one, because they read a Counter only if its type is WatchAction.
+// Together makes a View represent n views or viewers instead of one, and returns the activity. It
+// stores n, the weight, in a Counter of the type interactionView. PeerTube ignores that type and
+// counts the View as one, even if it was forwarded. PeerTube reads a Counter only in the
+// ViewCounter form, whose type is WatchAction.
 func (a *Activity) Together(n int64) *Activity {
 	a.Result = &Counter{Type: typeCounter, InteractionType: interactionView, Count: n}
 	return a

@@ -43,8 +43,9 @@ func (b Builder) DeletedComment(input CommentFacts) *Tombstone {
 	}
 }
 
-// LivePost builds the Post with which a channel announces that a stream has started. The id argument
-// identifies the broadcast.
+// LivePost builds the Post with which a channel announces that a stream has started. The id
+// argument identifies the broadcast, line is the text of the post, and page is the URL of the watch
+// page.
 func (b Builder) LivePost(channel, videoUUID, id, line, page string, at time.Time, tags []string) *Note {
 	return b.Post(PostFacts{Channel: channel, Video: videoUUID, ID: id, Line: line, Page: page, Card: id, Published: at, Tags: tags})
 }
@@ -53,6 +54,7 @@ func (b Builder) LivePost(channel, videoUUID, id, line, page string, at time.Tim
 // attachment, so that Mastodon renders a preview card from the page's OpenGraph tags.
 func (b Builder) Post(input PostFacts) *Note {
 	actor := b.At.Channel(input.Channel)
+	// Mastodon caches the preview card by URL, so a new input.Card in the query gets a new card.
 	link := anchor(input.Page+"?broadcast="+input.Card, input.Page)
 	n := &Note{
 		Context:      contextNote,

@@ -77,8 +77,9 @@ func (a *Authorization) ObjectType() string { return a.Type }
 // ObjectID implements Object.
 func (a *Authorization) ObjectID() string { return a.ID }
 
-// Authorization builds the consent of an actor to an interaction with the target, which is a post of
-// that actor or the actor itself.
+// Authorization builds a local actor's consent. For a quote, target is the actor's post and
+// interaction is the remote post that quotes it. For a place in a collection, target is the actor
+// itself and interaction is the remote collection.
 func (b Builder) Authorization(id, actor, target, interaction string) *Authorization {
 	kind := TypeQuoteAuthorization
 	if target == actor {
@@ -94,7 +95,8 @@ func (b Builder) Authorization(id, actor, target, interaction string) *Authoriza
 	}
 }
 
-// Consent is the Accept of a request for consent. It is not an Activity, because its result is a URL.
+// Consent is the Accept of a request for consent. It cannot use the Activity struct, because its
+// "result" is a URL, whereas Activity.Result is a Counter.
 type Consent struct {
 	Context json.RawMessage `json:"@context"`
 	Type    string          `json:"type"`

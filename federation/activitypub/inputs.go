@@ -115,8 +115,9 @@ type PostFacts struct {
 	ID      string // unique among the video's posts
 	Line    string // plain text, such as "Venue is live: Monday"
 	Page    string // URL of the watch page
-	// Card is added to the link's query. Mastodon keeps the preview card of a URL for two weeks, so
-	// it must change whenever the page has become something else.
+	// Card is added to the query of the link to Page. Mastodon caches a URL's preview card for two
+	// weeks. Card must therefore change whenever the page's preview changes, as for a new
+	// broadcast.
 	Card      string
 	Published time.Time
 	Updated   time.Time // zero unless the post has been edited

@@ -90,7 +90,9 @@ type Video struct {
 	DVRWindow      string     `json:"dvrWindow,omitempty"` // PTxS; since PeerTube 8.2
 	Schedules      []Schedule `json:"schedules,omitempty"`
 
-	// Teaser is the plain text for Summary. The fields after it exist only in the Standard dialect.
+	// Teaser is plain text that is never sent itself. Dialect.Translate builds Summary from it, and
+	// sets the fields below, only for software other than PeerTube and Shoal (the Standard
+	// dialect).
 	Teaser            string             `json:"-"`
 	Summary           string             `json:"summary,omitempty"` // PeerTube would show it as a content warning
 	Replies           string             `json:"replies,omitempty"`

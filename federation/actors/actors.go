@@ -131,7 +131,8 @@ func keyError(err error) error {
 	return fmt.Errorf("%w: %w", httpsig.ErrKey, err)
 }
 
-// Near reports whether a key lookup is cached, so that Key would return without a fetch.
+// Near reports whether Key, called with the same arguments, would answer from the cache without a
+// fetch.
 func (a *Actors) Near(name string, refresh bool) bool {
 	if strings.HasPrefix(name, "acct:") {
 		id, ok := a.byHandle.getCached(name, refresh)

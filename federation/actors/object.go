@@ -44,9 +44,10 @@ func (a *Actors) fetchObject(ctx context.Context, id string, limit int64) (activ
 	return o, sizeBytes, nil
 }
 
-// doConfirming404 sends a request for an object. A 404 may come from a reverse proxy while the
-// instance restarts, so it is treated as a deletion only if the instance serves NodeInfo and then
-// responds with 404 again. A 404 for the instance actor is never treated as a deletion.
+// doConfirming404 sends a request for an object. Callers treat a 404 error as a deletion, but a
+// reverse proxy may also send a 404 while the instance restarts. After a 404, the function
+// therefore checks that the instance is up by fetching its NodeInfo, and then repeats the request.
+// If that check fails, it returns an error that does not count as a deletion.
 func (a *Actors) doConfirming404(ctx context.Context, host string, r fetch.Request) (*fetch.Response, error) {
 	resp, err := a.o.Client.Do(ctx, r)
 	var statusErr *fetch.StatusError

@@ -31,9 +31,9 @@ func (h *head) meta(attribute, name, content string) {
 // platform writes the og:platform element, which tells clients that the instance has PeerTube's
 // API.
 //
-// yt-dlp looks for the exact text that PeerTube writes. If it finds that text, it calls the API,
-// but only over HTTPS on port 443. On any other origin, the order of the two attributes is
-// therefore swapped. yt-dlp then misses the element and uses the page's schema.org data.
+// If yt-dlp finds the exact text that PeerTube writes, it calls the API, but always over HTTPS on
+// port 443. That call would fail on any other origin. There, the two attributes are written in the
+// opposite order, so that yt-dlp misses the element and uses the page's schema.org data.
 func (h *head) platform() {
 	if host, ok := strings.CutPrefix(h.origin, "https://"); ok && !strings.Contains(host, ":") {
 		h.meta("property", "og:platform", "PeerTube")

@@ -63,8 +63,8 @@ func (c *Cards) playlistCard(ctx context.Context, ref string) (*playlistCard, er
 	}
 	card := &playlistCard{Playlist: p}
 	firstVideoID := strconv.FormatInt(p.First, 10)
-	// Use the first video's large thumbnail. isViewable rejects an unlisted video that is named by
-	// its numeric ID, so only a public video's thumbnail is revealed.
+	// Use the first video's large thumbnail, but only if that video is public. isViewable accepts
+	// an unlisted video only by its UUID, and firstVideoID is a numeric ID.
 	if v, err := c.catalog.Video(ctx, firstVideoID); err == nil && isViewable(&v, firstVideoID) {
 		card.thumbnailPath = links.Thumbnail(&v, true)
 	}

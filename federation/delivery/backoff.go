@@ -6,7 +6,7 @@ const (
 	minBackoff = 30 * time.Second
 	maxBackoff = 48 * time.Hour
 	// lostAfter is how long a host or inbox may fail before it counts as lost. It is then retried
-	// daily and its direct activities are dropped.
+	// daily, and the activities that are queued for it alone (see Delivery.Post) are dropped.
 	lostAfter         = 7 * 24 * time.Hour
 	lostRetryInterval = 24 * time.Hour
 	// maxLateness is how long an attempt may be overdue in normal operation. A longer delay means
@@ -28,13 +28,14 @@ type failureState struct {
 	retryAfter     time.Time // the host has asked for no attempt before this
 
 	lost  bool // failing for longer than lostAfter
-	dirty bool // not yet committed
+	dirty bool // changed since it was last stored in the replicated state
 }
 
 // recordFailure records a failure and schedules the next attempt with exponential backoff. The next
-// attempt is at least minDelay from now. The jitter argument is a random number from 0 to 1.
-// recordFailure reports whether the host or inbox has just become lost.
-func (f *failureState) recordFailure(now time.Time, reason string, minDelay time.Duration, jitter float64) (lost bool) {
+// attempt is at least minDelay from now, for example because the host has asked for that pause. The
+// jitter argument is a random number from 0 to 1. recordFailure reports whether the host or inbox
+// has just become lost.
+func (f *failureState) recordFailure(now time.Time, reason string, minDelay time.Duration, jitter float64) (becameLost bool) {
 	f.retryRequested, f.lastAttempt, f.retryAfter = false, now, now.Add(minDelay)
 	if f.isExtraAttempt(now) {
 		// Keep the scheduled attempt, unless minDelay requires a later one.
@@ -76,12 +77,12 @@ func (f *failureState) nextAttempt(urgent bool) time.Time {
 	}
 	// An urgent extra attempt comes maxStreamBackoff after the last attempt, but not before the
 	// time that the host has asked for.
-	earliest := f.lastAttempt.Add(maxStreamBackoff)
-	if earliest.Before(f.retryAfter) {
-		earliest = f.retryAfter
+	urgentAt := f.lastAttempt.Add(maxStreamBackoff)
+	if urgentAt.Before(f.retryAfter) {
+		urgentAt = f.retryAfter
 	}
-	if urgent && !f.lost && earliest.Before(f.nextAt) {
-		return earliest
+	if urgent && !f.lost && urgentAt.Before(f.nextAt) {
+		return urgentAt
 	}
 	return f.nextAt
 }

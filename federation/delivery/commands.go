@@ -6,7 +6,8 @@ import (
 	"shoal/cluster/state"
 )
 
-// Limits on direct activities. A response to a Follow is about 1.5 kB.
+// Limits on direct activities, which are queued for a single inbox. A response to a Follow is about
+// 1.5 kB.
 const (
 	maxDirectSize    = 16 << 10 // bytes
 	maxDirectPerHost = 300      // queued for one host
@@ -24,9 +25,10 @@ var (
 
 // Register adds the tables and commands of delivery.
 //
-// The delivery_inbox table holds each inbox's position in the change log (see cursor). The
-// delivery_letter table queues direct activities, each of which goes to a single inbox. The
-// delivery_trouble table holds the failing hosts and inboxes (see failureRecord).
+// The delivery_inbox table holds each inbox's position (see cursor) in the change log, which lists
+// the local changes that all followers are sent. The delivery_letter table queues direct
+// activities, each of which goes to a single inbox. The delivery_trouble table holds the failing
+// hosts and inboxes (see failureRecord).
 func Register(reg *state.Registry) {
 	reg.AddSchema(state.Schema{Package: "delivery", Steps: []string{
 		`CREATE TABLE delivery_inbox (
@@ -112,8 +114,9 @@ type cursor struct {
 }
 
 // failureRecord is the stored form of a failureState. Subject is a host name or inbox URL. Lasted
-// is how long the subject has been failing, and Wait is the time until the next attempt. The times
-// are relative to now, so that the clocks of different nodes are never compared.
+// is how long the subject has been failing, and Wait is the time until the next attempt. Both are
+// durations, which checkpoint.Apply converts to times of the cluster's clock, so that the clocks of
+// different nodes are never compared.
 type failureRecord struct {
 	Subject  string `json:"subject"`
 	Failures int    `json:"failures"`

@@ -51,9 +51,9 @@ type Follows interface {
 
 // Teller builds the activities that announce a change. Tell renders a change log entry as zero or
 // more messages, using the current state. The cursor is the receiving inbox's position in the log.
-// The result may depend on the cursor only through the comparison n.Since > cursor, which is true
-// if the inbox does not know the changed object yet. Tell may be slow. publish.Publisher implements
-// it.
+// The inbox does not know the changed object yet if n.Since > cursor. Tell must use the cursor only
+// for that comparison, because the messages are cached and shared between inboxes. Tell may be
+// slow. publish.Publisher implements it.
 type Teller interface {
 	Tell(ctx context.Context, n catalog.News, cursor int64) ([]publish.Message, error)
 }

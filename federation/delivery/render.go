@@ -50,7 +50,8 @@ type renderKey struct {
 	isNewToInbox bool  // for an inbox that does not know the subject
 }
 
-// rendering is a cache entry. It is added before rendering starts, and ready is closed afterwards.
+// rendering holds the cached messages for one renderKey. It is added to the cache before rendering
+// starts, and ready is closed afterwards.
 type rendering struct {
 	ready     chan struct{}
 	startedAt time.Time
@@ -84,20 +85,20 @@ func newRenderer(o Options) *renderer {
 
 // render returns the messages for a change log entry. If isNewToInbox is true, it returns the
 // messages for an inbox that does not know the subject yet. A failure is cached too, and is retried
-// when the cache entry expires.
+// when the cached rendering expires.
 func (r *renderer) render(ctx context.Context, change catalog.News, isNewToInbox bool) ([]publish.Message, error) {
 	key := renderKey{change.Seq, isNewToInbox}
 	r.mu.Lock()
-	entry := r.cache[key]
-	if entry != nil && time.Since(entry.startedAt) < entry.lifetime {
+	cached := r.cache[key]
+	if cached != nil && time.Since(cached.startedAt) < cached.lifetime {
 		r.mu.Unlock()
-		return entry.wait(ctx)
+		return cached.wait(ctx)
 	}
 	if len(r.cache) >= renderCacheSize {
 		clear(r.cache)
 	}
-	entry = &rendering{ready: make(chan struct{}), startedAt: time.Now(), lifetime: renderCacheTTL}
-	r.cache[key] = entry
+	cached = &rendering{ready: make(chan struct{}), startedAt: time.Now(), lifetime: renderCacheTTL}
+	r.cache[key] = cached
 	r.mu.Unlock()
 
 	// Tell takes an inbox's cursor (its position in the log), but only checks whether the cursor is
@@ -107,18 +108,19 @@ func (r *renderer) render(ctx context.Context, change catalog.News, isNewToInbox
 	if isNewToInbox {
 		cursor--
 	}
-	entry.messages, entry.err = r.builder.Tell(ctx, change, cursor)
-	if errors.Is(entry.err, publish.ErrStarting) {
-		// The stream has too few segments to be announced. Cache that only until the next poll.
-		entry.err = errNotReady
+	cached.messages, cached.err = r.builder.Tell(ctx, change, cursor)
+	if errors.Is(cached.err, publish.ErrStarting) {
+		// The stream has too few segments to be announced. Cache that result only for pollInterval,
+		// after which delivery checks for work again.
+		cached.err = errNotReady
 		r.mu.Lock()
-		entry.lifetime = pollInterval
+		cached.lifetime = pollInterval
 		r.mu.Unlock()
-	} else if entry.err != nil && ctx.Err() == nil {
-		entry.err = r.recordFailure(key, change, entry.err)
+	} else if cached.err != nil && ctx.Err() == nil {
+		cached.err = r.recordFailure(key, change, cached.err)
 	}
-	close(entry.ready)
-	return entry.messages, entry.err
+	close(cached.ready)
+	return cached.messages, cached.err
 }
 
 // recordFailure counts a rendering failure. It returns err, or nil once the entry is to be skipped.

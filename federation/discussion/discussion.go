@@ -106,8 +106,10 @@ func (d *Discussion) signAndQueue(ctx context.Context, inbox string, a *activity
 	return d.o.Letters.Post(ctx, inbox, a.Actor, body)
 }
 
-// queueInDialect is like signAndQueue, but sends other software the same comment as its followers get.
-// That form has terms that package ldsig cannot sign, so only its HTTP request is signed.
+// queueInDialect queues an activity in the form that the recipient's software reads (its dialect).
+// PeerTube and Shoal get every activity through signAndQueue. For other software, such as Mastodon,
+// the Create of a comment is translated first. Package ldsig cannot sign the translated form, so
+// only its HTTP request is signed.
 func (d *Discussion) queueInDialect(ctx context.Context, inbox string, dialect activitypub.Dialect, a *activitypub.Activity) error {
 	if dialect == activitypub.PeerTube || a.Type != activitypub.TypeCreate {
 		return d.signAndQueue(ctx, inbox, a)

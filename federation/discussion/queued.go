@@ -17,7 +17,7 @@ func (d *Discussion) IsWithdrawn(ctx context.Context, body []byte) (bool, error)
 		Type   string
 		Object struct{ ID string }
 	}
-	// Decoding fails if the object is only an ID, and such an activity has no content.
+	// Decoding fails if the activity's object is only a URL. Such an activity carries no comment.
 	hasObject := json.Unmarshal(body, &activity) == nil
 	if !hasObject || activity.Type != activitypub.TypeCreate || !d.isLocalComment(activity.Object.ID) {
 		return false, nil
@@ -39,7 +39,8 @@ func (d *Discussion) IsWithdrawn(ctx context.Context, body []byte) (bool, error)
 	if c.State == comments.Deleted {
 		return true, nil
 	}
-	// A reply to a remote comment on a local video has a stricter rule, which depends on that author's software.
+	// A reply to a remote author on a local video has a stricter rule: if the video is unlisted,
+	// mayReceiveReply allows the reply only if the author uses PeerTube or Shoal.
 	if recipient := d.parentActor(ctx, &c); recipient != "" && v.Remote == nil {
 		return !mayReceiveReply(&v, recipient), nil
 	}

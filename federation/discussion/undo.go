@@ -13,8 +13,8 @@ import (
 // out of order.
 const reorderWindow = 2 * time.Second
 
-// undoableID returns the ID under which to look for an Undo that arrived before this rating. It
-// returns "" if an earlier Undo must not cancel the rating.
+// undoableID decides whether an Undo that arrived before a rating may cancel that rating. If so, it
+// returns the rating's ID, under which the caller looks for such an Undo. Otherwise it returns "".
 //
 // PeerTube uses the same ID each time a user likes a video, and another fixed ID for each dislike.
 // If a rating were lost in transit, its Undo would cancel the user's next rating, and the error
@@ -26,6 +26,7 @@ func (d *Discussion) undoableID(ctx context.Context, rating *activitypub.Activit
 	if !isReusedID {
 		return rating.ID, nil
 	}
+	// undoneAt is the time at which an Undo of this ID arrived.
 	undoneAt, err := d.RetractedAt(ctx, authorByID(rating.Actor), rating.ID)
 	if err != nil {
 		return "", err

@@ -90,6 +90,8 @@ func (it *item) episode(f *feed) xmlElement {
 	if it.IsLive {
 		element = element.withChildren(newElement("podcast:contentLink", it.Name, "href", it.page))
 	}
+	// List the main file and, if there is one, a second file. The argument of alternateEnclosure says
+	// whether the file is the default.
 	if it.media.url != "" {
 		element = element.withChildren(it.enclosure(), it.media.alternateEnclosure("true"))
 	}

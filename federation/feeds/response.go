@@ -53,6 +53,9 @@ type feedCache struct {
 	byURL map[string]*response
 }
 
+// get returns a cached feed. The index argument is the current Raft log index of the replicated
+// state. It advances with every change, so a feed that was rendered at another index may be
+// outdated.
 func (c *feedCache) get(index uint64, selfURL string) (*response, bool) {
 	c.mu.Lock()
 	defer c.mu.Unlock()

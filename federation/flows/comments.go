@@ -8,15 +8,16 @@ import (
 
 // CommentHandler handles comments and ratings. *discussion.Discussion implements it.
 type CommentHandler interface {
-	// Take processes an activity and reports whether it concerned a comment or rating. Errors are
-	// classified as described at Videos.
+	// Take processes an activity and reports whether it concerned a comment or rating. The Videos
+	// interface describes which errors make the sender retry.
 	Take(ctx context.Context, sender string, a *activitypub.Activity) (handled bool, err error)
 	// Forget removes all comments and ratings by an actor.
 	Forget(ctx context.Context, actor string) error
 }
 
 // handleComment passes a direct or forwarded activity to CommentHandler unless its actor or sender
-// is blocked.
+// is blocked. The actor is the author of the activity, and the sender is the actor that delivered
+// it. The two differ if the activity was forwarded.
 func (f *Flows) handleComment(ctx context.Context, sender string, a *activitypub.Activity) (handled bool, err error) {
 	if f.o.Remarks == nil {
 		return false, nil

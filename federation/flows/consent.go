@@ -7,14 +7,17 @@ import (
 	"shoal/internal/catalog"
 )
 
-// Authorizer consents to quotes and to places in collections. publish.Publisher implements it.
+// Authorizer gives the consent that Mastodon requests before a user quotes a local post or lists a
+// local actor in a collection. publish.Publisher implements it.
 type Authorizer interface {
-	// Authorize returns catalog.ErrNotFound if the target is not public.
+	// Authorize consents to an interaction (the remote post or collection) with a target (the local
+	// post or actor). It returns catalog.ErrNotFound if the target is not public.
 	Authorize(ctx context.Context, target, interaction string) (*activitypub.Authorization, error)
 }
 
-// handleConsentRequest accepts a request to quote a public post, or to list an actor in a collection.
-// It ignores a request for anything else, so as not to confirm that it exists.
+// handleConsentRequest accepts a request to quote a public post, or to list an actor in a
+// collection. It does not answer if the target is unknown or not public, so as not to reveal
+// whether the target exists.
 func (f *Flows) handleConsentRequest(ctx context.Context, a *activitypub.Activity) error {
 	if f.o.Authorizer == nil {
 		return nil
@@ -23,7 +26,8 @@ func (f *Flows) handleConsentRequest(ctx context.Context, a *activitypub.Activit
 	if err != nil {
 		return catalog.IgnoreNotFound(err)
 	}
-	// The target decides the type: a post can be quoted, and an actor listed. Ignore a request for the other.
+	// Authorize chooses the type from the target: a quote for a post, and a listing for an actor.
+	// Ignore a mismatched request, such as one to quote an actor.
 	isQuote := authorization.Type == activitypub.TypeQuoteAuthorization
 	if isQuote != (a.Type == activitypub.TypeQuoteRequest) {
 		return nil

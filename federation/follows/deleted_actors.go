@@ -42,9 +42,10 @@ const removeDepartedSQL = `
 		SELECT account || channel FROM news WHERE video > 'actor/' AND video < 'actor0' AND gone = 1 AND seq <= NEW.seen);
 `
 
-// movedSubjectsTriggers is schema version 2. A video or playlist may have moved to another owner
-// before its former owner was deleted. The deleted actor's followers may still have it, so they are
-// kept until their inbox has received its deletion too.
+// movedSubjectsTriggers is schema version 2. It covers a video or playlist that moved to another
+// owner before the former owner was deleted. The followers of the former owner may still have a
+// copy of that video or playlist. They are kept until their inbox has also received the deletion of
+// the video or playlist.
 const movedSubjectsTriggers = `
 DROP TRIGGER follow_inbox_joined;
 DROP TRIGGER follow_inbox_told;

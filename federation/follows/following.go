@@ -63,7 +63,8 @@ func (p putFollowing) Apply(tx *state.Tx) (any, error) {
 	case existing.State == Rejected:
 		existing.State, existing.Activity = Pending, p.Activity
 	}
-	// The follow stays quiet only if neither it nor this request came from an admin.
+	// The follow exists, so update it. It stays quiet only if this request is quiet too: an admin's
+	// request makes it public.
 	if _, err := tx.Exec(`UPDATE follow SET type = ?, name = ?, inbox = ?, shared = ?, state = ?, activity = ?, quiet = ? WHERE id = ?`,
 		p.Remote.Type, p.Remote.Name, p.Remote.Inbox, p.Remote.Shared,
 		existing.State, existing.Activity, existing.Quiet && p.Quiet, existing.ID); err != nil {

@@ -10,9 +10,9 @@ import (
 // followers stay rejected, and ended outgoing follows stay ended.
 //
 // Each List selects an item's key, its owner (none here) and its value. In the SQL, "ours" marks an
-// outgoing follow and state 2 is Rejected. Apply gets an item from the restored state (old) and
-// from the newer state, with nil for a state that lacks it. An Additive kind also applies items
-// that only the newer state has.
+// outgoing follow and state 2 is Rejected. Apply gets two versions of an item: old from the
+// restored backup, and newer from the state that the restore replaces. A version is nil if that
+// state lacks the item. Apply is called for an item that the backup lacks only if Additive is set.
 func (f *Follows) Withdrawals() []withdrawals.Kind {
 	type actors struct {
 		Remote string `json:"remote"`

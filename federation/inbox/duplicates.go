@@ -22,6 +22,7 @@ type dedupCache struct {
 }
 
 // dedupEntry is the hash of the last activity processed under a key, with its expiry.
+// unlessDuplicate describes the two kinds of key.
 type dedupEntry struct {
 	hash    uint64
 	expires time.Time
@@ -49,8 +50,8 @@ func subjectID(a *activitypub.Activity) string {
 	return a.Object.ID()
 }
 
-// isFollowOrReport reports whether an activity concerns a follow, a mirror or an abuse report.
-func isFollowOrReport(a *activitypub.Activity) bool {
+// isFollowMirrorOrReport reports whether an activity concerns a follow, a mirror or an abuse report.
+func isFollowMirrorOrReport(a *activitypub.Activity) bool {
 	switch a.Type {
 	case activitypub.TypeFollow, activitypub.TypeAccept, activitypub.TypeReject, activitypub.TypeFlag:
 		return true

@@ -216,7 +216,7 @@ func (in *Inbox) process(r *http.Request, body []byte, a *activitypub.Activity, 
 	subjectKey := in.hash("about", sender, a.Actor, subjectID(a))
 	hostKey := in.hash("host", activitypub.HostOf(sender))
 	now := in.o.Now()
-	if isFollowOrReport(a) && (!in.followLimiter.Allow(in.addressKey(r), now) || !in.followLimiter.Allow(hostKey, now)) {
+	if isFollowMirrorOrReport(a) && (!in.followLimiter.Allow(in.addressKey(r), now) || !in.followLimiter.Allow(hostKey, now)) {
 		return refuse(http.StatusServiceUnavailable, "too many follows and reports from this instance; retry later", nil)
 	}
 	if isCommentOrRating(a) && !in.commentLimiter.Allow(in.addressKey(r), in.o.Now()) {

@@ -59,18 +59,20 @@ func (f keyFetcher) reserve(ctx context.Context, name string) (release func(), _
 	if err != nil {
 		return nil, err
 	}
-	hostKey, now := f.in.hash("host", host), f.in.o.Now()
-	// A fetch needs four slots: one each for the client's address, the client's site and the key's
-	// host, and one under the key 0, which counts all fetches together. That total is normally
-	// limited to keyFetchesUnrelated. A related host, which follows or is followed by this
-	// instance, gets a second try with the higher limit keyFetchesTotal.
-	tryAcquire := func(limit int) (func(), bool) {
+	hostHash, now := f.in.hash("host", host), f.in.o.Now()
+	// Concurrent fetches are limited by four counters: for the client's address, for the client's
+	// site, for the host that has the public key, and for all fetches together. A fetch needs a
+	// slot in each. The limit for all fetches is normally keyFetchesUnrelated. A related host,
+	// which follows or is followed by this instance, gets a second try with the higher limit
+	// keyFetchesTotal.
+	const allFetches = 0 // used in place of a hash
+	tryAcquire := func(totalLimit int) (func(), bool) {
 		return acquireAll(
 			&f.in.keyFetches,
 			slotKey{f.address, keyFetchesPerAddress},
 			slotKey{f.site, keyFetchesPerSite},
-			slotKey{hostKey, keyFetchesPerHost},
-			slotKey{0, limit},
+			slotKey{hostHash, keyFetchesPerHost},
+			slotKey{allFetches, totalLimit},
 		)
 	}
 	release, ok := tryAcquire(keyFetchesUnrelated)
@@ -82,7 +84,8 @@ func (f keyFetcher) reserve(ctx context.Context, name string) (release func(), _
 	if !ok {
 		return nil, fmt.Errorf("%w: %w", httpsig.ErrKeyUnavailable, errBusy)
 	}
-	if !f.in.keyRateByAddress.Allow(f.address, now) || !f.in.keyRateBySite.Allow(f.site, now) || !f.in.keyRateByHost.Allow(hostKey, now) {
+	// The number of fetches per minute is limited too.
+	if !f.in.keyRateByAddress.Allow(f.address, now) || !f.in.keyRateBySite.Allow(f.site, now) || !f.in.keyRateByHost.Allow(hostHash, now) {
 		release()
 		return nil, fmt.Errorf("%w: %w", httpsig.ErrKeyUnavailable, errBusy)
 	}

@@ -116,8 +116,9 @@ func acquireAll(table *slotTable, keys ...slotKey) (release func(), ok bool) {
 // errBusy means that a concurrency or rate limit was reached.
 var errBusy = errors.New("too many concurrent requests")
 
-// acquire waits for one of key's slots, or returns errBusy if its queue is full or the wait times
-// out. On success the caller must call release.
+// acquire waits for one of key's slots in s. Unlike slotTable.acquire, which fails at once, it
+// queues. It returns errBusy if the queue is full or the wait times out. On success the caller must
+// call release.
 func acquire(ctx context.Context, s *keyed.Semaphore[uint64], key uint64) (release func(), err error) {
 	ctx, cancel := context.WithTimeout(ctx, queueTimeout)
 	defer cancel()

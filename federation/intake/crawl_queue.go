@@ -13,8 +13,9 @@ import (
 const (
 	// crawlQueueSize is the capacity of the crawl queue. Admins follow instances one at a time.
 	crawlQueueSize = 1000
-	// Each Accept triggers a crawl, and a remote actor can send an Accept as often as it likes. An
-	// actor is therefore crawled at most crawlBurst times in quick succession, and then once every
+	// A crawl reads a followed actor's outbox to import its videos. Each Accept of a follow
+	// triggers a crawl, and a remote actor can send an Accept as often as it likes. An actor is
+	// therefore crawled at most crawlBurst times in quick succession, and then once every
 	// crawlCooldown. The burst leaves room for an admin who is experimenting.
 	crawlBurst    = 3
 	crawlCooldown = 20 * time.Minute
@@ -26,7 +27,7 @@ type crawlQueue struct {
 	mu        sync.Mutex
 	waiting   []*activitypub.Actor
 	busy      map[string]bool      // hosts that are being crawled
-	drainedAt map[string]time.Time // by actor ID; see next
+	drainedAt map[string]time.Time // by actor ID: when the actor's rate limit bucket is empty; see next
 
 	added chan struct{} // signaled when there may be work
 }
@@ -75,7 +76,7 @@ func (q *crawlQueue) next(now time.Time) (actor *activitypub.Actor, wait time.Du
 		}
 		q.waiting = slices.Delete(q.waiting, i, i+1)
 		q.busy[host], q.drainedAt[a.ID] = true, now.Add(backlog+crawlCooldown)
-		signal(q.added) // the other crawler may have work too
+		signal(q.added) // wake the other goroutine that calls next, in case more actors are waiting
 		return a, 0
 	}
 	return nil, wait

@@ -15,8 +15,9 @@ type MirroredVideo struct {
 	Mirrors    []Mirror // only Base and Expires are set, and only if the mirror is remote
 }
 
-// ListLocal lists the local videos that remote instances mirror, sorted by name. The
-// elsewhere_video table lists the remote videos, and an expiry time of 0 means never.
+// ListLocal lists the local videos that remote instances mirror, sorted by name. In the query,
+// elsewhere_video is the table of remote videos, which are left out. A mirror with expires = 0
+// never expires.
 func (m *Mirrors) ListLocal(ctx context.Context) ([]MirroredVideo, error) {
 	return m.list(ctx, `SELECT v.id, v.uuid, v.name, '', m.base, m.expires FROM mirror m CROSS JOIN video v ON v.uuid = m.video
 		WHERE (m.expires = 0 OR m.expires > ?) AND v.id NOT IN (SELECT video_id FROM elsewhere_video)

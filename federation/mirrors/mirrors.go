@@ -54,7 +54,9 @@ func (m *Mirror) Host() string {
 	return host
 }
 
-// subjectSeparator separates the video UUID from the slot number in a change log entry's subject.
+// Activities about the mirrors of a video are stored in numbered slots, so that they can be
+// forwarded to followers (see storeActivity). Each slot has an entry in the change log, whose key
+// (its subject) is "UUID/mirrors/SLOT". subjectSeparator is the middle part of that key.
 const subjectSeparator = "/mirrors/"
 
 // parseSubject parses the subject of a change log entry. The ok result is false if the entry is not

@@ -13,9 +13,9 @@ import (
 )
 
 // This file is about the remote videos that this instance mirrors for other instances. The admin
-// chooses the hosts, which the table mirror_helped and the method Helped list. For each mirrored
-// video there is an offer, which tells the video's origin that viewers can also load the files from
-// here.
+// chooses the hosts. They are stored in the table mirror_helped, and the method Helped returns
+// them. For each mirrored video there is an offer, which tells the video's origin that viewers can
+// also load the files from here.
 
 // Limits on mirroring remote instances.
 const (

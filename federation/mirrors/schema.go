@@ -22,8 +22,8 @@ func Register(reg *state.Registry) {
 // triggers delete a mirror when its video is deleted or hidden, when the broadcast ends, or when
 // its host is blocked or no longer followed.
 //
-// The key of such a change log entry (news.video) is "UUID/mirrors/SLOT". The range comparison in
-// mirror_video_gone matches all slots of a video, because ':' is the character after '9'. That
+// The key (news.video) of a mirror's change log entry is "UUID/mirrors/SLOT". The range comparison
+// in mirror_video_gone matches all slots of a video, because ':' is the character after '9'. That
 // trigger spares the newest entry of the log, because the next sequence number is derived from it.
 const tables = `
 CREATE TABLE mirror (
@@ -124,13 +124,13 @@ END;
 `
 
 // mp3ResetSQL is schema version 3, a one-time migration. Earlier releases listed MP3 replays as
-// MP4, so remote mirrors of them must be downloaded again. The step runs only after every node has
-// been upgraded to list these replays as MPEG-TS.
+// MP4, so remote instances must download their mirrors of those replays again. The step runs only
+// after every node has been upgraded to list these replays as MPEG-TS.
 //
-// It adds a change log entry with slot 0 for each public audio-only replay that has a mirror.
-// Exchange.Tell passes such entries to Options.Publisher. This instance does not know about mirrors
-// that it did not accept, so the step also adds entries for the newest 100 public audio-only
-// replays. Adding more entries would delay the announcements of live streams.
+// It adds a change log entry with slot 0 for each public audio-only replay that has a mirror. For
+// slot 0, Exchange.Tell asks remote instances to discard their copies of the video. The mirror
+// table lacks the mirrors that this instance did not accept, so the step also adds entries for the
+// newest 100 public audio-only replays. More entries would delay the announcements of live streams.
 //
 // In the SQL, "age" ranks the replays from the newest (1) to the oldest, and n is the sequence
 // number of each new entry.
