@@ -69,7 +69,8 @@ func (setRules) Kind() string { return "moderation.rules.set/1" }
 
 // SetRules stores the settings, or returns ErrInvalid.
 func (m *Moderation) SetRules(ctx context.Context, r Rules) error {
-	if r.Registration != Closed && r.Registration != Approval && r.Registration != Open || r.MostUsers < 0 {
+	isKnownPolicy := r.Registration == Closed || r.Registration == Approval || r.Registration == Open
+	if !isKnownPolicy || r.MostUsers < 0 {
 		return ErrInvalid
 	}
 	body, err := json.Marshal(r)
@@ -85,8 +86,7 @@ func (s setRules) Apply(tx *state.Tx) (any, error) {
 	return true, err
 }
 
-// maxHosts limits the hosts awaiting review. A host is queued only after the caller has decided to
-// import its videos.
+// maxHosts limits the hosts awaiting review. While that many are pending, queueHost adds no more.
 const maxHosts = 1000
 
 // Host is a remote instance with the review state of its videos.

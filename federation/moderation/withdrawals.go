@@ -22,8 +22,8 @@ import (
 //     state. A value is nil if that state lacks the item.
 //   - Additive means that Apply is also called for the items that only the newer state has.
 //
-// If svc is not nil, blocking a server again also ends its follows and removes its videos. It is
-// nil if federation is off.
+// The svc argument is nil if federation is off. Otherwise blocks and rejections are applied through
+// svc, so that blocking a server again also ends its follows and removes its videos.
 func (m *Moderation) Withdrawals(svc *Service) []withdrawals.Kind {
 	block, admit := m.Block, m.Admit
 	if svc != nil {
@@ -110,7 +110,7 @@ func (m *Moderation) blockWithdrawals(block func(context.Context, Block) (Block,
 // stricter than in the restored state. It never loosens them. Otherwise anyone who can write a
 // withdrawal list, which is stored outside the database, could open the registration and sign up.
 func (m *Moderation) tightenRules(ctx context.Context, _ string, _, newer *Rules) error {
-	own, err := m.Rules(ctx)
+	rules, err := m.Rules(ctx)
 	if err != nil {
 		return err
 	}
@@ -118,9 +118,9 @@ func (m *Moderation) tightenRules(ctx context.Context, _ string, _, newer *Rules
 		return nil
 	}
 	// From loosest to strictest, the policies are Open, Approval and Closed.
-	if own.Registration == Open || newer.Registration == Closed {
-		own.Registration = newer.Registration
+	if rules.Registration == Open || newer.Registration == Closed {
+		rules.Registration = newer.Registration
 	}
-	own.NewHosts = own.NewHosts || newer.NewHosts
-	return m.SetRules(ctx, own)
+	rules.NewHosts = rules.NewHosts || newer.NewHosts
+	return m.SetRules(ctx, rules)
 }

@@ -24,6 +24,7 @@ const (
 	// AuthorizationSegment is the last but one segment in the path of an authorization.
 	AuthorizationSegment = "authorizations"
 
+	// authorizationSecret is the name under which the catalog stores the MAC's key.
 	authorizationSecret = "authorizations"
 	macBytes            = 16
 )

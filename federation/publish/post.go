@@ -13,13 +13,19 @@ import (
 	"shoal/internal/catalog/posts"
 )
 
-// editDelay tells an edit of a stream from the start of its broadcast, which is stored a moment after
-// it has happened. An edit within that time precedes the post.
+// editDelay is how long after the start of a broadcast a change to its stream does not count as an
+// edit of the post. The start itself changes the stream, because it is stored a moment after it has
+// happened.
 const editDelay = 2 * time.Second
 
-// Post builds a Note with which a channel informs its followers on servers such as Mastodon. Each
-// broadcast of a public stream has one, whose ID is the UUID of its first session. It says that the
-// channel is live, and afterwards that it was. A stream that has become its replay has one more.
+// Post builds a Note with which a channel informs its followers on servers such as Mastodon. The id
+// argument selects one of two kinds of posts:
+//
+//   - The UUID of a broadcast's first session selects the post about that broadcast. The post says
+//     that the channel is live, and afterwards that it was live.
+//   - posts.Replay selects the post that says that the replay is ready. Only a stream that has
+//     become its own replay has this post.
+//
 // Post returns catalog.ErrNotFound if the video is not public or has no such post.
 func (p *Publisher) Post(ctx context.Context, v *catalog.Video, id string) (*activitypub.Note, error) {
 	if !v.Privacy.IsFederated() {
@@ -60,11 +66,12 @@ func (p *Publisher) Post(ctx context.Context, v *catalog.Video, id string) (*act
 // postContent is what differs between the kinds of posts.
 type postContent struct {
 	textKey   string
-	card      string // see activitypub.PostFacts
+	card      string // added to the link's query; a new value makes Mastodon fetch a new preview card
 	published time.Time
 	updated   time.Time // zero unless the post has been edited
 }
 
+// broadcastPost describes the post about the broadcast that began with the given session.
 func (p *Publisher) broadcastPost(ctx context.Context, v *catalog.Video, session string) (postContent, error) {
 	broadcast, err := p.store.Session(ctx, session)
 	if err != nil {
@@ -85,15 +92,17 @@ func (p *Publisher) broadcastPost(ctx context.Context, v *catalog.Video, session
 	if p.Posts == nil || v.Live == nil || !v.Live.Permanent {
 		return ended, nil
 	}
-	// A permanent stream's new title may be that of its next broadcast, or may have lost a word that
-	// must not stay. In either case, neither title is right for this post.
-	title, err := p.Posts.Title(ctx, session)
-	if title != v.Name {
+	// If a permanent stream was renamed after this broadcast, the post shows no title. The new
+	// title may describe the next broadcast, and the old title may contain words that the owner has
+	// withdrawn.
+	titleAtEnd, err := p.Posts.Title(ctx, session)
+	if titleAtEnd != v.Name {
 		ended.textKey = "endedUntitled"
 	}
 	return ended, err
 }
 
+// replayPost describes the post about a stream's replay.
 func (p *Publisher) replayPost(ctx context.Context, v *catalog.Video, id string) (postContent, error) {
 	if p.Posts == nil || v.IsLive {
 		return postContent{}, catalog.ErrNotFound

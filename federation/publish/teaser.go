@@ -28,6 +28,7 @@ func (p *Publisher) teaser(ctx context.Context, v *catalog.Video, input *activit
 	if input.Live == nil || v.State != catalog.WaitingForLive {
 		return text
 	}
+	// Find the first scheduled start that is later than earliestStart.
 	next := slices.IndexFunc(input.Live.Schedules, p.earliestStart(ctx, v).Before)
 	if next < 0 {
 		return text
@@ -36,9 +37,10 @@ func (p *Publisher) teaser(ctx context.Context, v *catalog.Video, input *activit
 	return translate(language, "planned", "{time}", start) + "\n\n" + text
 }
 
-// earliestStart returns the time after which a stream's start times are announced, which is usually now.
-// If the stream's talks were broadcast ahead of their plan, their planned times still lie in the future.
-// As on the stream's page, those are skipped.
+// earliestStart returns the time after which a stream's scheduled starts are announced, which is
+// usually now. The exception is a stream that has broadcast all the talks in its program ahead of
+// time. Their scheduled starts are still in the future but will not happen, so the result is then
+// the planned end of the program.
 func (p *Publisher) earliestStart(ctx context.Context, v *catalog.Video) time.Time {
 	now := p.now()
 	if p.FinishedUntil == nil {
@@ -47,7 +49,7 @@ func (p *Publisher) earliestStart(ctx context.Context, v *catalog.Video) time.Ti
 	if _, err := p.store.SessionOf(ctx, v.UUID); err != nil { // it has never been live
 		return now
 	}
-	until, _ := p.FinishedUntil(ctx, v.ID) // without it, the start times are announced as they are
+	until, _ := p.FinishedUntil(ctx, v.ID) // zero after an error, so no start time is skipped
 	if until.After(now) {
 		return until
 	}
@@ -60,7 +62,7 @@ func (p *Publisher) formatStart(ctx context.Context, v *catalog.Video, start tim
 	const layout = "2006-01-02 15:04"
 	var zone *time.Location
 	if p.Zones != nil {
-		zone, _ = p.Zones.ReplayZone(ctx, v.LiveID()) // the time is just as right in UTC
+		zone, _ = p.Zones.ReplayZone(ctx, v.LiveID()) // without a zone, the time is shown in UTC
 	}
 	if zone == nil || zone == time.UTC {
 		return start.UTC().Format(layout) + " UTC"

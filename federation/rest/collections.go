@@ -31,7 +31,8 @@ func (q *collectionsQuery) excludes(group *collections.Collection) bool {
 	return hasOtherID || hasOtherStream || lacksVideo
 }
 
-// videosOf returns a collection's videos in the order that the query asks for.
+// videosOf returns a collection's videos. If the query names one of them, the result omits that
+// video, and has the videos after it followed by those before it.
 func (q *collectionsQuery) videosOf(group *collections.Collection) []string {
 	if i := slices.Index(group.Videos, q.Video); i >= 0 {
 		return slices.Concat(group.Videos[i+1:], group.Videos[:i])
@@ -114,14 +115,15 @@ func (c *call) listedVideos(uuids []string) ([]shape.Video, error) {
 	return summaries, nil
 }
 
-// datedTitle returns the parts of a replay's generated title, or nil. It ignores errors, because the
-// whole title says the same.
+// datedTitle splits a replay's generated title into its name and its date. It returns nil if the
+// title was not generated. It also returns nil after an error, because clients then show the whole
+// title.
 func (c *call) datedTitle(v *catalog.Video) *shape.DatedTitle {
 	if v.IsLive || v.Remote != nil {
 		return nil
 	}
 	parts, _ := c.api.catalog.DatedTitle(c.Context(), v.UUID, v.Name)
-	if parts == nil || c.recordedTalk(v) != nil { // a person has typed a talk's title
+	if parts == nil || c.recordedTalk(v) != nil { // a talk's title is typed, not generated
 		return nil
 	}
 	return &shape.DatedTitle{Name: parts.Name, Start: shape.Time(parts.Start)}

@@ -44,7 +44,8 @@ type Options struct {
 	Lives    Lives              // running broadcasts of live streams
 	Posters  ThumbnailStore     // thumbnails
 	Storage  Storage            // disk usage and file deletion
-	// Broadcasts reports the ends that the catalog does not have yet. May be nil.
+	// Broadcasts reports which broadcasts have ended, even before the catalog has recorded their
+	// end. May be nil.
 	Broadcasts listing.Broadcasts
 	// Remarks stores comments and ratings, and Faces stores avatars and banners.
 	Remarks   CommentStore
@@ -116,7 +117,8 @@ type Options struct {
 	// MoQ returns a stream's moq-lite (Media over QUIC) endpoints for a viewer, or nil if there are
 	// none. The function may be nil.
 	MoQ func(r *http.Request, id media.LiveID, query string) *shape.MoQ
-	// AtVenue, if set, reports whether a node is at a venue that this node is outside of.
+	// AtVenue, if set, reports whether the given node is at a venue while this node is outside that
+	// venue.
 	AtVenue func(node string) bool
 	// Delivery returns a stream's viewers by transport, on all nodes. May be nil.
 	Delivery func(media.LiveID) nodes.Delivery

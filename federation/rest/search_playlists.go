@@ -57,8 +57,8 @@ func (c *call) playlistByURL(text string) (p playlists.Playlist, err error) {
 	if p, err = c.api.Playlists.Get(c.Context(), uuid); err != nil {
 		return p, err
 	}
-	// A remote playlist must come from the host in the URL, and a local URL must name a public
-	// playlist.
+	// The playlist was found by its UUID alone, so check it against the URL. Accept it if it comes
+	// from the URL's host, or if the URL is local and the playlist is public.
 	isPublic := p.Privacy.IsListed()
 	if activitypub.SameHost(p.URL, canonicalURL) || isLocal && isPublic {
 		return p, nil

@@ -9,8 +9,9 @@ import (
 	"shoal/internal/catalog/playlists"
 )
 
-// sectionsInUse lists the optional parts of the navigation that have content for the caller. A part
-// that cannot be read is listed, so that its page reports the error and logging in still works.
+// sectionsInUse lists the optional sections of the web UI's navigation that have content for the
+// caller. A section whose content cannot be read is listed too. That way logging in still works,
+// and the section's own page reports the error.
 func (c *call) sectionsInUse() (names []string) {
 	add := func(name string, hasContent func() (bool, error)) {
 		found, err := hasContent()

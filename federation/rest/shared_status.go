@@ -10,8 +10,9 @@ import (
 )
 
 // SharedStatus returns the part of a local stream's playback details that is the same for all
-// guests. Its URLs carry no token, and it has no offer that depends on a viewer's address. It does
-// not check access: the caller may pass it only to viewers of the stream.
+// guests (viewers who are not logged in). Its URLs carry no token, and it omits everything that
+// depends on a viewer's address. It does not check access, so the result must be sent only to
+// clients that may watch the stream.
 func (a *API) SharedStatus(ctx context.Context, v *catalog.Video) (shape.Live, error) {
 	anonymous := &api.Call{
 		Server:  a.server,
@@ -24,8 +25,8 @@ func (a *API) SharedStatus(ctx context.Context, v *catalog.Video) (shape.Live, e
 	return c.renderPlayback(previewRehearsal)
 }
 
-// pushOffer tells the caller where changes to c.Video's playback details are pushed. It returns nil
-// if the caller must poll them.
+// pushOffer returns the moq-lite (Media over QUIC) endpoint over which the client can receive
+// changes to c.Video's playback details. It returns nil if the client must poll for them.
 func (c *call) pushOffer() (*shape.Push, error) {
 	if c.api.MoQ == nil || !c.Video.IsLive || c.Video.Remote != nil {
 		return nil, nil

@@ -22,10 +22,12 @@ func (c *call) addTransports(l *shape.Live, query string) {
 	}
 }
 
-// moqEndpoint returns the caller's moq-lite URLs, or nil. A node that is full still admits users
-// who manage the stream, and recognizes them by their login. Browsers send no login over
-// WebTransport, so for these users that URL gets resume=1. The parameter marks a viewer who is
-// already watching, whom a full node also admits.
+// moqEndpoint returns the caller's moq-lite URLs, or nil.
+//
+// A node that is full refuses new viewers, except users who manage the stream. It recognizes those
+// users by their login, but browsers send no login over WebTransport. Their WebTransport URL
+// therefore gets resume=1, which marks a viewer who is already watching. A full node admits such
+// viewers too.
 func (c *call) moqEndpoint(id media.LiveID, query string) *shape.MoQ {
 	endpoint := c.api.MoQ(c.Request, id, query)
 	if endpoint == nil || endpoint.WebTransportURL == "" || c.User == nil {

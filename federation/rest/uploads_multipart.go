@@ -140,7 +140,8 @@ func (c *call) completeWithThumbnail(id string, details *catalog.NewUpload, imag
 	if err != nil {
 		return err
 	}
-	version, err := c.storeThumbnail(id, image, "thumbnailfile", false)
+	const isCapturedFrame = false
+	version, err := c.storeThumbnail(id, image, "thumbnailfile", isCapturedFrame)
 	release()
 	if err != nil {
 		return err

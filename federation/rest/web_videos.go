@@ -22,8 +22,9 @@ func (c *call) webVideoSize(v *catalog.Video) (size int64, ok bool) {
 	return size, ok
 }
 
-// topLevelFiles returns the files of a local video with the given playlist. They are its web videos
-// or, until those can be offered, the playlist's files, because some clients look nowhere else.
+// topLevelFiles returns the list for a local video's own Files field, as opposed to the Files of
+// its HLS playlist. The list normally has the web videos. Until web videos can be offered, it
+// repeats the playlist's files, because some clients read only this list.
 func (c *call) topLevelFiles(v *catalog.Video, playlist *shape.StreamingPlaylist) []shape.VideoFile {
 	if len(playlist.Files) == 0 {
 		return playlist.Files
@@ -51,8 +52,9 @@ func (c *call) webVideoFile(v *catalog.Video, size int64) shape.VideoFile {
 	return f
 }
 
-// downloadPath returns the path behind a replay's Download button. With downloads disabled, it is
-// that of the file for playback, which only the video's managers are shown.
+// downloadPath returns the path behind a replay's Download button, and prefers the web video. If
+// downloads are disabled (v.Download is false), it returns the path for playing the file instead.
+// Only the video's managers see the button then.
 func (c *call) downloadPath(v *catalog.Video) string {
 	_, hasWebVideo := c.webVideoSize(v)
 	switch {

@@ -44,10 +44,11 @@ func SiteResolver(c *catalog.Catalog, originOf func(*http.Request) (string, erro
 	}
 }
 
-// HasRoom reports whether the search index may grow. It requires 2 GiB of free space above the
-// disk's reserve; on a small disk, a tenth of the disk's size is enough. Continuous (24/7)
-// broadcasts delete their old replays when free space falls to half of that amount. The index stops
-// growing earlier, so it neither displaces replays nor stops recordings.
+// HasRoom reports whether the search index may grow. It requires a margin of free space above the
+// disk's reserve: 2 GiB, or a tenth of the disk if that is less.
+//
+// Continuous (24/7) broadcasts delete their old replays when only half of that margin is left. The
+// index stops growing before then, so it neither displaces replays nor stops recordings.
 func HasRoom(d blob.Disk) bool {
 	if d.Err != nil { // the free space is unknown
 		return true

@@ -16,7 +16,8 @@ type storedSettings struct {
 	AddedBy int64 `json:"addedBy,omitempty" narrow:"none"` // the user who entered IndexURL
 }
 
-// Declaration declares which values of the setting are narrower.
+// Declaration declares the setting to package siteconfig. The "narrow" tags of its fields say which
+// of two values publishes less (see package narrow).
 var Declaration = siteconfig.Declare[storedSettings](SettingName)
 
 // saveSettings validates new settings and returns the form to store. It records the current user as

@@ -58,8 +58,8 @@ func (s *Syncer) fetchPlaylist(ctx context.Context, id string) (*activitypub.Pla
 	p, ok := o.(*activitypub.Playlist)
 	if !ok || !p.IsPublic() {
 		refusal := fmt.Errorf("%w: no public playlist at %.200s", activitypub.ErrRefused, id)
-		// Gone requires an actor on the playlist's host. That host has just answered, so the
-		// playlist's own ID is passed as the actor.
+		// Gone removes the stored copy only if its actor argument is on the playlist's host. Here
+		// the answer came from that host itself, so the playlist's own ID serves as the actor.
 		return nil, errors.Join(refusal, s.Gone(ctx, id, id))
 	}
 	return p, s.o.Rules.Playlist(p, id)

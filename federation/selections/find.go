@@ -83,7 +83,8 @@ func (s *Syncer) importOwner(ctx context.Context, p *activitypub.Playlist) (stri
 	return channel.AttributedTo[0].ID, nil
 }
 
-// importVideo reports whether a video was imported. Playlists often list deleted or private videos.
+// importVideo imports a video, and reports whether that succeeded. A failure is only logged,
+// because playlists often list deleted or private videos.
 func (s *Syncer) importVideo(ctx context.Context, id string) bool {
 	_, err := s.o.Importer.FindVideo(ctx, id)
 	if err != nil {

@@ -10,18 +10,20 @@ import (
 // serveComment serves a local comment or its Create. The path below the video is comments/ID or
 // comments/ID/activity. The video may be remote.
 func (h *Handler) serveComment(w http.ResponseWriter, r *http.Request, p activitypub.Place) error {
-	if len(p.Below) > 3 || len(p.Below) == 3 && p.At(2) != "activity" {
+	hasSuffix := len(p.Below) == 3 // a segment follows comments/ID
+	if len(p.Below) > 3 || hasSuffix && p.At(2) != "activity" {
 		return errNotFound
 	}
 	o, err := h.Remarks.Object(r.Context(), p.Name, p.At(1))
 	if err != nil {
 		return err
 	}
-	if n, ok := o.(*activitypub.Note); ok && len(p.Below) == 3 {
+	if n, ok := o.(*activitypub.Note); ok && hasSuffix {
 		// The path ends in "activity", so respond with the Create of the comment.
 		return sendActivity(w, r)(h.build.Create(n.AttributedTo, n))
 	}
-	// Even a Tombstone gets status 200. Otherwise PeerTube would drop the replies.
+	// A deleted comment is a Tombstone, which also gets status 200. Otherwise PeerTube would drop
+	// the replies to that comment.
 	return sendObject(w, r, o)
 }
 

@@ -9,14 +9,19 @@ import (
 )
 
 // Heard processes an incoming View activity. The caller must have verified that the activity comes
-// from its actor. The sender argument is the actor that delivered it. One View can represent
-// several viewers or views, and Activity.ViewWeight returns that number. For a local video, each
-// instance reports its own viewers. For a remote video, the origin reports its count and forwards
-// the Views of other instances.
+// from its actor. The sender argument is the actor that delivered it.
+//
+// A View has one of three forms:
+//
+//   - ViewCount adds views, which are permanent. Activity.ViewWeight returns how many.
+//   - ViewViewer adds current viewers until it expires. Activity.ViewWeight returns how many.
+//   - ViewCounter states the total number of current viewers until it expires.
+//
+// For a local video, each instance reports its own viewers. For a remote video, the origin reports
+// its total and forwards the Views of other instances.
 func (v *Views) Heard(ctx context.Context, sender string, a *activitypub.Activity) error {
 	now, id := v.o.Now(), a.Object.ID()
-	// Every form except ViewCount reports current viewers and has an expiry time. Ignore such a
-	// View if it has expired.
+	// Ignore a report of current viewers that has expired. A ViewCount has no expiry time.
 	if a.ViewForm() != activitypub.ViewCount && !a.Expires.After(now) {
 		return nil
 	}

@@ -35,7 +35,8 @@ func (s *Store) Check() health.Check {
 	return health.Check{Name: "webhooks", Reasons: []*health.Reason{webhookFailed}, Observe: c.observe}
 }
 
-// checker reads the state again only when it has changed.
+// checker caches its results. It computes them again only when index, which is the version of the
+// replicated state, has changed.
 type checker struct {
 	store   *Store
 	index   uint64
@@ -77,9 +78,10 @@ func resultOf(id string, attempted []Delivery) health.Result {
 	return outage.Waiting(id, describeFailure(attempted[0]))
 }
 
-// needsAttention reports whether a delivery has been given up, or has failed more than once. A
-// failure that an Internet outage could cause is treated more leniently: it needs attention only
-// once the delivery has been given up, and never if the event was a test.
+// needsAttention reports whether a delivery's failures deserve a warning. Normally that is so once
+// the delivery has been given up (state Failed), or has failed more than once. If an Internet
+// outage could be the cause, it is so only once the delivery has been given up, and never for a
+// test event.
 func needsAttention(d Delivery) bool {
 	if slices.Contains(outageReasons, d.Reason) {
 		return d.State == Failed && d.Event != Test

@@ -10,9 +10,9 @@ import (
 	"shoal/internal/catalog"
 )
 
-// A delivery is queued with its event's data, but can be sent many hours later. Only the IDs in that
-// data are used as they are. What it says about a video or a report is read again for each
-// attempt.
+// A delivery is queued with its event's data, but can be sent many hours later. By then, a video or
+// a report's subject may have been renamed, made private or deleted. Each attempt therefore takes
+// their IDs from the queued data, and reads their details again.
 
 // deletedVideo replaces the data about a video that no longer exists. Its event is still sent, because a
 // receiver that has seen a stream start waits for its end.
@@ -35,6 +35,7 @@ func (s *Store) currentData(ctx context.Context, m message) (map[string]any, err
 	}
 	var extraArgs string
 	if m.event == ReplayReady {
+		// Add the replay's duration, converted from nanoseconds to seconds.
 		extraArgs = `, 'duration', v.duration / 1000000000`
 	}
 	current, err := s.readObject(ctx, `SELECT coalesce((SELECT `+videoDataSQL("v", extraArgs)+` FROM video v WHERE uuid = ?), ?)`,
@@ -46,7 +47,8 @@ func (s *Store) currentData(ctx context.Context, m message) (map[string]any, err
 	return data, nil
 }
 
-// subjectTitles has a query for the current title of each kind of subject, given its reference.
+// subjectTitles has a query for the current title of each kind of subject, which is the video,
+// comment or account that was reported. The query's parameter is moderation.Subject.Ref.
 var subjectTitles = map[moderation.Kind]string{
 	moderation.OfVideo:   `SELECT name FROM video WHERE uuid = ?`,
 	moderation.OfComment: `SELECT text FROM remark WHERE id = CAST(? AS INTEGER)`, // a deleted one may remain without its text
@@ -67,11 +69,12 @@ func (s *Store) reportTitle(ctx context.Context, report any) (string, error) {
 		if err != nil {
 			return "", err
 		}
-		title, ok := subjectTitles[about.Kind]
+		titleQuery, ok := subjectTitles[about.Kind]
 		if !ok {
 			return "", nil
 		}
-		return state.Value[string](ctx, q, "title of a report", `SELECT coalesce(substr((`+title+`), 1, ?), '')`, about.Ref, maxTitleLength)
+		return state.Value[string](ctx, q, "title of a report", `SELECT coalesce(substr((`+titleQuery+`), 1, ?), '')`,
+			about.Ref, maxTitleLength)
 	})
 }
 
@@ -82,7 +85,7 @@ func (s *Store) readObject(ctx context.Context, sql string, args ...any) (object
 		return nil, err
 	}
 	if len(rows) == 0 {
-		return nil, catalog.ErrNotFound // the state has no webhooks, as after the restore of an early backup
+		return nil, catalog.ErrNotFound // the webhook tables are missing, as after restoring an old backup
 	}
 	err = json.Unmarshal([]byte(rows[0]), &object)
 	return object, err

@@ -56,7 +56,8 @@ CREATE TABLE webhook_lost_node (id TEXT PRIMARY KEY) STRICT, WITHOUT ROWID;
 // triggers queue an event in the transaction that causes it, so no event is lost or queued twice.
 //
 // A stream starts and ends when its video enters and leaves state 1 (published), which is also when
-// followers are notified. Reconnects, rollovers and rehearsals do not change that state.
+// followers are notified. The state does not change when an encoder reconnects or rehearses, or
+// when a long broadcast continues in a new recording.
 //
 // In the replay trigger, v is the replay, s its session, and stream the stream that was recorded.
 // The division converts the duration from nanoseconds to seconds. The trigger for a deleted stream

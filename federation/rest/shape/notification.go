@@ -101,8 +101,8 @@ type ReadNotifications struct {
 	IDs []int64 `json:"ids" rule:"required,max=1000"`
 }
 
-// Notifications are PeerTube's notification settings: 1 for the web UI and 0 for off. Email is not
-// supported.
+// Notifications are PeerTube's notification settings: 1 for the web UI and 0 for off. PeerTube's
+// values 2 and 3 ask for email, which is not supported.
 type Notifications struct {
 	NewCommentOnMyVideo           *int64 `json:"newCommentOnMyVideo" rule:"min=0,max=3"`
 	NewVideoFromSubscription      *int64 `json:"newVideoFromSubscription" rule:"min=0,max=3"`

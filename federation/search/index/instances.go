@@ -17,9 +17,11 @@ type Instance struct {
 	Progress
 }
 
-// Progress is the state from which an instance's crawl resumes.
+// Progress is the state from which an instance's crawl resumes. A pass is one complete crawl, which
+// reads the instance's lists of videos, channels and playlists page by page. Index.Sweep deletes
+// the items that a pass has not seen.
 type Progress struct {
-	Pass    int64      // number of the current crawl; items that it does not list are deleted
+	Pass    int64      // number of the current pass
 	Running bool       // a pass has started and not finished
 	Kind    sepia.Kind // the list that the pass is reading
 	Start   int        // the offset of the next page
