@@ -20,8 +20,9 @@ const (
 	labelTimeout = 30 * time.Second
 )
 
-// testAndFormat erases a disk, and returns once it is listed as prepared. A disk that fails the test
-// gets no file system, so no recording moves to it.
+// testAndFormat tests a disk, formats it, and returns once listDisks shows it as Prepared. It
+// refuses a disk with Shoal's label (diskLabel), which may hold recordings. A disk that fails the
+// test gets no file system, so no recordings are moved to it.
 func (s *System) testAndFormat(ctx context.Context, disk Disk) error {
 	// Check the label again with blkid, which reads the disk itself. The list of disks comes from
 	// lsblk, which reports only what udev has seen so far. The error is ignored, because blkid
@@ -56,6 +57,7 @@ func testDevice(path string, size int64) error {
 		return err
 	}
 	defer device.Close()
+	// Test the last block, and the blocks at 1 MiB, 2 MiB, 4 MiB and so on that do not overlap it.
 	offsets := []int64{size - testBlockBytes}
 	for offset := int64(1 << 20); offset <= size-2*testBlockBytes; offset *= 2 {
 		offsets = append(offsets, offset)

@@ -13,8 +13,8 @@ type gatewayState int
 
 const (
 	gatewayAccepted gatewayState = iota // it has answered, or cannot be tested
-	gatewayPending
-	gatewaySilent
+	gatewayPending                      // the test is running
+	gatewaySilent                       // it has not answered by the deadline
 )
 
 // startGatewayTest starts testing the current settings, if they have a gateway.
@@ -22,6 +22,7 @@ func (s *Service) startGatewayTest() {
 	s.gateway = gatewayAccepted
 	if s.state.Network.Gateway != "" {
 		s.gateway = gatewayPending
+		// The gateway gets as long to answer as the board waits for a network.
 		s.gatewayDeadline = time.Now().Add(s.radio.timing.AccessPointDelay)
 	}
 }

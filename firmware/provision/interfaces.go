@@ -44,6 +44,7 @@ func ListInterfaces() ([]Interface, error) {
 // online reports whether i is connected and has a usable address, either static or assigned by the
 // network.
 func (i Interface) online() bool {
+	// The address that the board gives itself on its own access point does not count.
 	return i.Connected && slices.ContainsFunc(i.Addresses, func(a string) bool {
 		p, err := netip.ParsePrefix(a)
 		return err == nil && p.Addr().IsGlobalUnicast() && (!i.Wireless || p.Addr().String() != accessPointAddress)

@@ -10,18 +10,20 @@ import (
 )
 
 const (
-	// installerComment starts the YAML comment after a protocol's address, and is followed by that
-	// address. While the two match, the admin pages may change the setting (internal/config/overlay.go).
+	// installerComment marks the line of a protocol's address in the configuration file. It is
+	// followed by a copy of that address. The admin pages may change the setting for as long as the
+	// address equals the copy (see internal/config/overlay.go).
 	installerComment = "# Admin can change this while it is "
 	// sampleHTTP is the address of the site in the sample configuration.
 	sampleHTTP = ":8080"
 )
 
-// keepListeners returns the configuration next, with the site's port and the protocols' addresses
-// copied from the configuration current wherever next does not set them. Without that, they would
-// fall back to the program's defaults, which differ from the board's. The third argument is the
-// configuration that ships in the image, whose installerComment marks show which keys are
-// protocols.
+// keepListeners completes a new configuration (next) with the listening addresses of the installed
+// one (current): the site's port and the protocols' addresses. It copies only those that next does
+// not set. Otherwise they would fall back to the program's defaults, which differ from the board's.
+//
+// The image argument is the configuration that ships in the system image. A key is a protocol if
+// its line there has an installerComment.
 func keepListeners(next, current, image []byte) ([]byte, error) {
 	document, nextErr := parseConfig(next)
 	defaults, imageErr := parseConfig(image)
@@ -33,9 +35,10 @@ func keepListeners(next, current, image []byte) ([]byte, error) {
 		old = defaults
 	}
 	// A file with more than half as many keys as the image's counts as an edited copy of the sample
-	// configuration. The user has not chosen the values that still equal the sample's, so they are
-	// replaced like missing ones.
+	// configuration. The user of such a copy has not chosen the addresses that still equal the
+	// sample's, so they are replaced like missing ones.
 	isSampleCopy := 2*len(document.Content) > len(defaults.Content)
+	// A mapping's Content alternates between keys and values.
 	for pair := range slices.Chunk(defaults.Content, 2) {
 		key := pair[0].Value
 		isProtocol := strings.HasPrefix(pair[1].LineComment, installerComment)
@@ -46,6 +49,7 @@ func keepListeners(next, current, image []byte) ([]byte, error) {
 			continue
 		}
 		kept := yaml.Node{Kind: yaml.ScalarNode, Style: yaml.DoubleQuotedStyle, Value: address.Value}
+		// sampleValue is this key's value in the sample, where the protocols have no address.
 		sampleValue := sampleHTTP
 		if isProtocol {
 			kept.LineComment, sampleValue = installerComment+address.Value, ""

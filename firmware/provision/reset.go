@@ -44,8 +44,9 @@ func (s *System) factoryReset(ctx context.Context, st state) error {
 	// erase the data that was created in the meantime.
 	st.Resetting, st.ResetSlot = false, ""
 	st.DiskMarked = false // the marker was erased with the node's data
-	// If this system is an update that can still be rolled back, note its slot. The previous
-	// release then repeats the reset after a rollback, because it cannot open the new data.
+	// If the running system is an update that can still be rolled back, record its slot (root
+	// partition). The previous release cannot open the data that this release will create.
+	// loadState therefore requests the reset again if the board boots the other slot.
 	if slot, onTrial := s.runningSlot(); onTrial {
 		st.ResetSlot = slot
 	}
@@ -75,8 +76,8 @@ func (s *System) runningSlot() (slot string, onTrial bool) {
 	return slot, onTrial && !isCommitted
 }
 
-// finishReset finalizes a factory reset that happened during an update's trial, once that trial has
-// ended. Otherwise the next update, which boots the other slot, would repeat the reset.
+// finishReset clears ResetSlot once the update during which the board was reset can no longer be
+// rolled back. Otherwise the next update, which also boots the other slot, would repeat the reset.
 func (s *Service) finishReset() error {
 	if s.state.ResetSlot == "" {
 		return nil

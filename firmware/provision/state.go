@@ -27,7 +27,8 @@ type state struct {
 	// ResetDisk is set from the request for a factory reset until the backups on the USB disk are
 	// erased. If the disk is missing, the next reset tries again.
 	ResetDisk bool `json:"resetDisk,omitempty"`
-	// HeldSecrets holds, by key, the values that are masked in a setup file with a mistake.
+	// HeldSecrets holds the secrets from a setup file that has a mistake, by their key in that
+	// file. The file stays on the card to be corrected, with those secrets masked.
 	HeldSecrets map[string]string `json:"heldSecrets,omitempty"`
 	// Uncleared is the checksum of a setup file that has been applied but still holds its values,
 	// after a power cut or on a write-protected card. That file is not applied again.

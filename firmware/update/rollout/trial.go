@@ -40,7 +40,8 @@ func (t *Trial) Held() bool { return !t.released.Load() }
 // Run sends the result of the health check to the helper until the trial ends. It then retries the
 // migration until it succeeds. It returns early if ctx ends.
 func (t *Trial) Run(ctx context.Context, checkHealth, migrate func(context.Context) error) {
-	// A new instance ID tells the helper that the node has restarted, so the healthy period starts over.
+	// The instance ID is new at each start of the node. The helper commits an update only after the
+	// node has been healthy for a while, and a new ID makes that wait start over.
 	instance := rand.Text()
 	var lastError string
 	for {
