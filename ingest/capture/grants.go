@@ -10,14 +10,18 @@ import (
 // leaves, or credentials are stolen.
 var keepDevices = grants.Keep("the devices are connected to a node, and give nobody access")
 
-// Grants declares the capture devices that feed streams.
+// Grants declares each stream's capture setting as a grant, because the devices feed the stream
+// without anyone being logged in. The last four fields say what happens to the setting when a crew
+// member leaves, an administrator leaves, secrets are stolen or a backup is restored. Only a
+// restore deletes it.
 var Grants = &grants.Kind{
 	Name:         "capture",
 	StoredAs:     "source",
 	ActsByItself: true,
 	List: grants.InStreams(Name, func(s grants.Stored[Setting]) []grants.Grant {
-		// Cameras and devices are both stored as "source", with a version of URL, audio device and
-		// video device. A device has no URL.
+		// This kind shares the name "source" (StoredAs) with the streams that package pull reads
+		// from a URL. In both, a grant's Version is a tuple of the URL, the audio device and the
+		// video device. A capture has no URL, so the first value is nil.
 		g := s.Grant(Name, grants.Tuple(nil, s.Value.Audio, s.Value.Video))
 		g.Label = cmp.Or(s.Value.Video, s.Value.Audio)
 		g.Author = s.Value.AddedBy

@@ -8,8 +8,9 @@ import (
 	"shoal/internal/live/broadcast"
 )
 
-// Listen captures a sound card for another source, until ctx ends or the card fails. It calls emit
-// with each frame, which is stereo AAC-LC at 48 kHz, and the time at which the card recorded it.
+// Listen captures a sound card without publishing it, so that another source can use its audio. It
+// runs until ctx ends or the card fails. It calls emit with each frame, which is stereo AAC-LC at
+// 48 kHz, and the time at which the card recorded it.
 func (svc *Service) Listen(ctx context.Context, s Setting, emit func(frame []byte, at time.Time)) error {
 	return withReason(svc.Capturer.Run(ctx, s, listener(emit).target()))
 }
@@ -18,8 +19,9 @@ func (svc *Service) Listen(ctx context.Context, s Setting, emit func(frame []byt
 // callback instead of a broadcast.
 type listener func(frame []byte, at time.Time)
 
-// target returns a Target that publishes to l. It asks for each packet's age in Packet.Delay, from
-// which Packet computes the recording time. Close ignores the reason that Departure returns.
+// target returns a Target that publishes to l. With wantsAge, Packet.Delay holds each packet's age
+// (see ageOf), from which listener.Packet computes the recording time. The value of Departure does
+// not matter, because listener.Close ignores it.
 func (l listener) target() Target {
 	return Target{
 		Open:      func(context.Context) (ingest.Session, error) { return l, nil },
@@ -51,7 +53,8 @@ func (l listener) Packet(p ingest.Packet) error {
 // timestamp.
 func timestampZero(origin time.Time) time.Time { return time.Unix(origin.Unix()-1, 0) }
 
-// ageOf returns how long before its arrival a packet was recorded.
+// ageOf returns how long before its arrival a packet was recorded. The origin is when ffmpeg
+// started.
 func ageOf(p ingest.Packet, origin time.Time) time.Duration {
 	// ffmpeg's FLV timestamps have 31 bits, so they return to 0 after about 25 days.
 	const wrap = 1 << 31 * time.Millisecond

@@ -9,9 +9,11 @@ import (
 	"shoal/internal/sys/retry"
 )
 
-// OpenOutput opens the playback device with the given ID, from this node's Devices.Outputs. If the
-// sound card is unplugged, the first call fails, so that the job reports the problem. Later calls
-// poll until the card returns, which notices it sooner than the job's next retry would.
+// OpenOutput opens the playback device with the given ID, from this node's Devices.Outputs.
+//
+// If the sound card is unplugged, the first call fails. The job then shows the reason
+// "not_connected", and retries. A call that finds this reason in the job's status does not fail
+// again. It polls until the card is back, which is quicker than waiting for the job's next retry.
 func (svc *Service) OpenOutput(ctx context.Context, job *jobs.Job, id string) (alsa.Output, error) {
 	for {
 		all := List()

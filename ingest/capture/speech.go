@@ -27,8 +27,9 @@ func (svc *Service) RunSpeech(ctx context.Context, job *jobs.Job, key, device, c
 	return svc.publish(ctx, job, key, Setting{Audio: device, Channels: channels, speech: true})
 }
 
-// readSpeech is like encoder.ReadFLV for the output of speechArgs. An empty tag precedes the first
-// packet, in place of a sequence header.
+// readSpeech splits the output of speechArgs into packets, and emits each as a tag, as
+// encoder.ReadFLV does for FLV. Before the first packet it emits an empty tag, which parseSpeech
+// turns into the declaration of the codec.
 func readSpeech(r io.Reader, emit func(encoder.Tag) error) error {
 	for tag := (encoder.Tag{Type: encoder.Audio}); ; tag.Time += speechPacketMillis {
 		packet := make([]byte, speechPacketSize)

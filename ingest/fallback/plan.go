@@ -14,13 +14,16 @@ import (
 	"shoal/internal/media"
 )
 
-// recheckPerTrack, times a playlist's length, is how often it is read again while some of its
-// videos cannot be played. They may become ready or public without a change to the playlist.
+// recheckPerTrack sets how long a cached list stays valid if some of its playlist's videos cannot
+// be played: this long for each track in the list. Such a list must expire, because those videos
+// may become ready or public without a change to the playlist.
 const recheckPerTrack = 15 * time.Millisecond
 
-// Plan calls f with a function that turns programs into their tracks, in the same order. That
-// function looks up each playlist at most once, and treats it as empty after an error, which Plan
-// then returns.
+// Plan lets f plan the music of a stream. It passes f a function that converts programs to a
+// rotation.Plan, with one source for each program, in the same order.
+//
+// A source's tracks are loaded when they are first needed, and at most once during a call of Plan.
+// A list that fails to load counts as empty, and Plan returns the error after f has returned.
 func (l Library) Plan(ctx context.Context, id media.LiveID, f func(func([]Program) rotation.Plan)) error {
 	stream, err := l.Catalog.Video(ctx, string(id))
 	if err != nil {
@@ -63,7 +66,9 @@ func (l Library) list(ctx context.Context, stream *catalog.Video, s Setting) (*r
 		}
 		return s.filter(stream, entries), nil
 	}
-	// A schedule and a fallback may have the same playlist, one with consent and one without.
+	// The consent is the owner's permission to broadcast non-public videos, so it changes which
+	// tracks are allowed. It is part of the key because a schedule and a fallback may have the same
+	// playlist, one with consent and one without.
 	key := fmt.Sprint(s.Playlist, s.Consent.covers(stream))
 	version := []any{playlist, s.Consent}
 	// Use the cached list if the playlist and the consent are unchanged. A list that lacks some of

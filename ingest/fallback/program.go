@@ -58,7 +58,9 @@ func (p *Player) programs(ctx context.Context) ([]Program, error) {
 	return all, err
 }
 
-// reportUnreadable reports an item's error if it is a fault, and returns whether it is.
+// reportUnreadable records that an item's video cannot be read, and returns true. It returns false
+// instead if err is nil or ErrNotFound, because a video that was deleted or may no longer be played
+// is not a problem to report.
 func (p *Player) reportUnreadable(it *item, err error) bool {
 	if err == nil || errors.Is(err, ErrNotFound) {
 		return false
@@ -82,8 +84,8 @@ func (p *Player) isOffSchedule() bool {
 	return p.isSubstitute || hasLostRelay
 }
 
-// reportStarted reports what has started from the given playlist or relay, and any problem that
-// remains.
+// reportStarted announces that a track has started, together with any problem that remains. The
+// source argument is the ID of the track's playlist, video or relay.
 func (p *Player) reportStarted(playing playout.Playing, source string) {
 	// Forget the problem if its video or playlist now plays, or if the problem has expired.
 	if s := p.problem.subject; s == playing.Track.UUID || s == source || time.Since(p.problem.at) > problemLifetime {

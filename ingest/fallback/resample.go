@@ -16,9 +16,11 @@ import (
 	"shoal/internal/sys/sandbox"
 )
 
-// resampler converts the AAC audio of a fallback video to the broadcast's sample rate and channels,
-// because a download can have only one AAC configuration. Unlike convertAudio, it works beside the
-// video in real time and continues from one video to the next, so the video never waits for ffmpeg.
+// resampler converts the AAC audio of a fallback video to the broadcast's sample rate and channels.
+// The replay's MP4 download needs that, because it can have only one AAC configuration.
+//
+// Unlike convertAudio, a resampler converts the audio frames as they are sent, and keeps its ffmpeg
+// process from one video to the next. The video frames therefore never wait for ffmpeg.
 type resampler struct {
 	converter *convert.Converter
 	output    convert.Output // zero if nothing can be converted
@@ -63,7 +65,8 @@ func (r *resampler) inputFor(c media.Codec) convert.Input {
 	return convert.Input{Format: "aac", SampleRate: aac.SampleRate(), Channels: aac.Channels()}
 }
 
-// begin prepares for a run's audio codec, which is nil if the run has no audio.
+// begin prepares for the audio codec of the media that follows. The codec is nil if that media has
+// no audio. A running conversion continues if its input format stays the same.
 func (r *resampler) begin(ctx context.Context, audio media.Codec, session ingest.Session) (err error) {
 	input := r.inputFor(audio)
 	if input == r.input {

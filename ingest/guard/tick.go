@@ -6,25 +6,29 @@ import (
 )
 
 const (
-	// unwatchedTicks is how many ticks pass between two reads while nobody waits for the media.
+	// unwatchedTicks is how many ticks (see Config.Tick) pass between two reads while nobody waits
+	// for the media.
 	unwatchedTicks = 5
-	// quietBytes is how much may arrive during a pause without waking the process. Linux also makes
-	// the receive buffer large enough for it.
+	// quietBytes is how much may arrive while awaitTick sleeps without waking the process. Setting
+	// it as the socket's wake threshold also makes Linux enlarge the receive buffer to hold that
+	// much.
 	quietBytes = 256 << 10
 )
 
 // Audience is a Watcher that knows whether the latency of its media matters.
 type Audience interface {
-	// IsWatched reports whether anything waits for single frames. It is called once per pause.
+	// IsWatched reports whether anything waits for the next frame. awaitTick calls it at most once
+	// before each sleep.
 	IsWatched() bool
 }
 
 // awaitTick sleeps until the next read is due (see Config.Tick).
 func (c *Conn) awaitTick() {
 	tick := c.cfg.Tick
-	// At a high bit rate, a long pause could fill the receive window and hold the encoder back.
-	isSlow := c.in.totalBytes-c.bytesAtTick < quietBytes/2
-	if a, ok := c.watcher.(Audience); ok && isSlow && !a.IsWatched() {
+	// Sleep longer for unwatched media, but only if little has arrived since the last sleep. At a
+	// high bit rate, a long sleep could fill the receive window and hold the encoder back.
+	isLowRate := c.in.totalBytes-c.bytesAtTick < quietBytes/2
+	if a, ok := c.watcher.(Audience); ok && isLowRate && !a.IsWatched() {
 		tick *= unwatchedTicks
 	}
 	c.bytesAtTick = c.in.totalBytes

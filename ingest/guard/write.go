@@ -9,10 +9,10 @@ import (
 )
 
 const (
-	// The library always uses the default chunk size and writes one chunk per Write call. The guard
-	// can therefore insert its own messages between calls, on chunk streams that the library is not
-	// using: the library never uses chunk stream 5, and uses chunk stream 2 only while it replies
-	// to connect.
+	// The RTMP library that reads and writes through Conn always uses the default chunk size, and
+	// writes one chunk per Write call. Conn can therefore insert its own messages between calls, on
+	// chunk streams that the library is not using. The library never uses chunk stream 5, and uses
+	// chunk stream 2 only while it replies to connect.
 	protocolChunkStream = 2
 	statusChunkStream   = 5
 

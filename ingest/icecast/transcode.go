@@ -26,9 +26,11 @@ var flushTimeout = time.Second
 var transcodeLimits = sandbox.Limits{Memory: 512 << 20, Time: ffmpeg.NoTimeLimit}
 
 // transcoder converts a source to its station's format. Unlike a convert.Stream, it emits frames as
-// soon as ffmpeg has them, because waiting for the next Ogg page would lengthen the gap when one
-// presenter hands over to the next. It is the only user of the demuxer's clock and session until
-// stop returns.
+// soon as ffmpeg has them. Waiting for the next Ogg page would lengthen the gap when one presenter
+// hands over to the next.
+//
+// Its goroutine calls demuxer.sendFrame, so nothing else may use the demuxer's clock and session
+// until stopTranscoder returns.
 type transcoder struct {
 	input  chan []byte
 	cancel context.CancelFunc

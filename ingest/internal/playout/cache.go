@@ -20,7 +20,7 @@ type Cache struct {
 // CachedList is the playable part of a playlist.
 type CachedList struct {
 	*rotation.List
-	Version any // of everything that it was computed from
+	Version any // the inputs of the list, which the caller compares to detect a change
 	Loaded  time.Time
 	used    time.Time
 }
@@ -36,7 +36,7 @@ func (c *Cache) Get(key string) *CachedList {
 	return l
 }
 
-// Put keeps a list, and drops those that are no longer used.
+// Put caches a list, and drops the lists that have not been used for listLifetime.
 func (c *Cache) Put(key string, l *rotation.List, version any) {
 	c.mu.Lock()
 	defer c.mu.Unlock()

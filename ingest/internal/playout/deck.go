@@ -34,7 +34,8 @@ type Deck struct {
 	Lists Cache
 	// Now returns the cluster's time. The other functions are optional, and only Load may block.
 	Now func() time.Time
-	// Load returns the stored position if its version exceeds the given one, or else nil.
+	// Load returns the stored form of the history (a stations.Position) if its version exceeds the
+	// given one, or else nil.
 	Load    func(ctx context.Context, version int64) (*stations.Position, error)
 	OnStart func(Playing)
 	OnEnd   func(played time.Duration)
@@ -76,7 +77,9 @@ func (d *Deck) Refresh(ctx context.Context) error {
 	return nil
 }
 
-// Unsaved returns the changes to store, or nil, and a function to call once they are stored.
+// Unsaved returns the history in its stored form, or nil if it has not changed since it was last
+// stored. Its Turns field covers only the videos that were played since then. The caller must call
+// saved once the result is stored.
 func (d *Deck) Unsaved() (_ *stations.Position, saved func()) {
 	d.mu.Lock()
 	defer d.mu.Unlock()

@@ -55,8 +55,8 @@ type Relay struct {
 	title   atomic.Value // string
 }
 
-// StartRelay connects to an origin after a delay. Until then, Err returns the given failure, which
-// may be nil.
+// StartRelay connects to an origin after a delay. The failure argument is the error that ended an
+// earlier Relay, or nil. Err returns it until the new Relay has an error of its own.
 func StartRelay(ctx context.Context, o Origin, failure error, delay time.Duration) *Relay {
 	r := &Relay{Origin: o, frames: make(chan Frame, relayQueueLength), started: time.Now()}
 	r.Frames = r.frames
@@ -69,6 +69,7 @@ func StartRelay(ctx context.Context, o Origin, failure error, delay time.Duratio
 			began := time.Now()
 			readErr := r.read(ctx, source)
 			r.err.Store(&readErr)
+			// After a connection that has lasted a while, retry with the shortest delay again.
 			if time.Since(began) > maxRetryDelay {
 				backoff.Reset()
 			}
@@ -97,8 +98,9 @@ func (r *Relay) Err() error {
 	return errNoAudio
 }
 
-// read handles one connection. The audio takes the path of an Icecast source, which converts it to
-// the station's format whatever protocol has carried it.
+// read handles one connection. The source's audio is written to a pipe as MP3 or ADTS frames,
+// whatever protocol has carried it. icecast.Demux reads the pipe as if it were an Icecast source,
+// and converts the audio to the station's format.
 func (r *Relay) read(ctx context.Context, source *remote.Source) error {
 	in, out := io.Pipe()
 	var codec media.Codec
@@ -126,6 +128,7 @@ func (r *Relay) read(ctx context.Context, source *remote.Source) error {
 	return cmp.Or(source.Run(ctx, &relaySink{relay: r, out: out}), remote.ErrEnded)
 }
 
+// relaySink writes a source's audio frames to out, and passes its titles to the relay.
 type relaySink struct {
 	relay  *Relay
 	framer Framer
