@@ -54,6 +54,7 @@ func (l *Ladder) Register(s *jobs.Supervisor, reg prometheus.Registerer, onDropp
 			return rungs
 		},
 		Run: func(ctx context.Context, job *jobs.Job, s setting) error {
+			// The supervisor calls Run again after a failure, and the status still has its reason.
 			if job.Status().Reason == "overloaded" {
 				_ = retry.Sleep(ctx, overloadDelay)
 			}

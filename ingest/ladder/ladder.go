@@ -79,8 +79,8 @@ func (l *Ladder) notifyChanged() {
 	l.changed = make(chan struct{})
 }
 
-// currentRun returns a stream's videoRun, or nil, and a channel that is closed when that may have
-// changed.
+// currentRun returns a stream's current videoRun (a stretch of video with the same parameters and
+// clock), or nil. The channel is closed when any stream's videoRun begins or ends.
 func (l *Ladder) currentRun(stream media.LiveID) (*videoRun, <-chan struct{}) {
 	l.mu.Lock()
 	t, changed := l.taps[stream], l.changed

@@ -27,7 +27,7 @@ type interleaver struct {
 	sink          Sink
 	err           error // the first error from the sink
 	expectAudio   bool
-	maxLagMillis  int64 // ms; 0 for maxAudioLagMillis
+	maxLagMillis  int64 // how far audio may be behind, in ms; 0 for maxAudioLagMillis
 	codecDeclared bool  // the last audio packet declared a codec
 	videoStarted  bool  // video has been sent
 

@@ -44,7 +44,7 @@ const (
 type audioClock struct {
 	// correction is subtracted from all of the encoder's timestamps.
 	correction int64
-	allowance  float64 // how much more the correction may change within maxDrift
+	allowance  float64 // by how much the correction may change now; grows at the rate maxDrift
 
 	// Per-run state.
 	span   float64 // audio observed so far
@@ -114,8 +114,9 @@ func (c *audioClock) confirmations() int {
 	return 4
 }
 
-// isBehind reports whether the correction is more than a frame of the given duration behind. That
-// happens if the drift exceeds maxDrift, or if jitter has hidden gaps or overlaps.
+// isBehind reports whether the correction has failed to follow the mean lead, in either direction,
+// by more than a frame of the given duration and more than maxSyncErrorMillis. That happens if the
+// drift exceeds maxDrift, or if jitter has hidden gaps or overlaps.
 func (c *audioClock) isBehind(duration float64) bool {
 	distance := math.Abs(c.syncError())
 	if c.span < meanMillis || distance <= max(maxSyncErrorMillis, duration) {

@@ -29,7 +29,8 @@ type catchUp struct {
 	late  []int64 // by how many ms each frame's timestamp follows its place in gapless audio
 	ticks int64   // the duration of those frames
 
-	// The frame that is least late.
+	// The best frame is the one that is least late. These are its index in late, its timestamp in
+	// ms and its arrival time.
 	best        int
 	bestTime    int64
 	bestArrival time.Time
@@ -43,7 +44,8 @@ type catchUp struct {
 // observeCatchUp adds the next audio frame to the current catchUp.
 func (n *Normalizer) observeCatchUp(s *sample) {
 	a, c := &n.audio, n.stall.catchUp
-	// The earlier frames are still waiting, so this one belongs c.ticks after the audio's end.
+	// The earlier frames of this catchUp have not been emitted yet, so this frame belongs c.ticks
+	// after the audio's end. a.shift moves its timestamp onto the video's clock.
 	late := n.timestampOffset(s) + a.shift - int64(n.audioMillis(c.ticks))
 	c.late = append(c.late, late)
 	c.ticks += a.duration(s)
@@ -53,8 +55,9 @@ func (n *Normalizer) observeCatchUp(s *sample) {
 		c.hasDuplicate = true
 		return
 	}
-	// The frame becomes the best one if it is the first, is on time, or has gained more on the best
-	// one than jitter explains.
+	// gain is how much less late this frame is than the best frame so far. The first frame and any
+	// frame that is on time become the best frame. Any other frame needs a larger gain than jitter
+	// explains.
 	duration, jitter := n.audioMillis(a.duration(s)), a.clock.jitter.spread()
 	gain := float64(c.late[c.best] - late)
 	isOnTime := float64(late) <= duration/2
@@ -86,9 +89,10 @@ func (c *catchUp) isOver(s *sample) bool {
 	return elapsed >= gapWait
 }
 
-// restoreTimes makes the backlog among the observed frames gapless. It follows the audio from before
-// the stall, which is when it was captured. A short backlog before a gap may instead be duplicates
-// after the gap, so it is placed there.
+// restoreTimes rewrites the timestamps of the backlog, so that its frames have no gaps between
+// them. The backlog normally goes directly after the audio from before the stall, because it was
+// captured then. The exception is a short backlog with a gap after it. Those frames may be
+// duplicates from after the gap, so they go directly before the best frame.
 func (c *catchUp) restoreTimes(frames []sample) {
 	if !c.hasBacklog && !c.caughtUp {
 		return

@@ -23,13 +23,15 @@ func (n *Normalizer) holdAudio(s sample) error {
 	if s.arrival.Sub(head.arrival) < holdTimeout {
 		return nil
 	}
+	// No video has arrived during the wait either.
 	if s.arrival.Sub(v.arrival) >= holdTimeout {
 		return n.restartAtHeld(jumpReason(n.timestampOffset(head), head.arrival.Sub(a.arrival)))
 	}
 	if d := head.time - v.time; d <= maxTrackSkewMillis && d >= -maxTrackSkewMillis {
 		return nil // video will catch up before the queue overflows
 	}
-	// Assume that frames that arrived together are simultaneous.
+	// Only the audio clock has jumped. Shift the audio so that this frame has the time of the
+	// latest video frame, because the two arrived at about the same time.
 	shift := v.time - s.time
 	a.shift += shift
 	for i := range a.held.samples {

@@ -30,7 +30,7 @@ type audioWait struct {
 type audioOutage struct {
 	start   time.Time // arrival of the first video frame that waited in vain
 	end     time.Time // arrival of the next audio frame; zero until then
-	dropped int       // audio frames since then
+	dropped int       // audio frames dropped since end
 }
 
 // limit returns how long video waits for audio.
@@ -38,8 +38,9 @@ func (w *audioWait) limit() time.Duration {
 	return min(max(audioWaitFactor*w.longest, minAudioWait), maxAudioWait)
 }
 
-// isLateAt reports whether audio that arrives now may belong to the outage. An encoder needs at
-// most the outage's length to send it, and the silence ends a little later than the wait began.
+// isLateAt reports whether audio that arrives now may be the audio that was missing during the
+// outage. An encoder needs at most the outage's length to send that audio, so the test allows that
+// long after the outage's end, plus minAudioWait as a margin.
 func (o *audioOutage) isLateAt(now time.Time) bool {
 	return !o.end.IsZero() && now.Sub(o.end) <= min(o.end.Sub(o.start), maxAudioWait)+minAudioWait
 }

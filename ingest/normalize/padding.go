@@ -16,15 +16,19 @@ func (n *Normalizer) Flush() error {
 	return n.endRun()
 }
 
-// endRun is like Flush, but leaves the frames in the stall buffer for the next run.
+// endRun pads the tracks like Flush. Frames that still wait for the other track (in n.stall) are
+// not sent, and go into the next run. The video's times, end and step are in video ticks. a.end and
+// missing are in audio ticks.
 func (n *Normalizer) endRun() error {
-	if err := n.emitDecided(true); err != nil {
+	const final = true // no audio frame may wait for later ones
+	if err := n.emitDecided(final); err != nil {
 		return err
 	}
 	a, v, fill := &n.audio, &n.video, &n.fill
 	if !n.cfg.FillGaps || !v.started {
 		return nil
 	}
+	// The last video frame cannot be repeated, so only the audio can be padded.
 	if fill.repeater.Frame() == nil {
 		return n.padAudio(max(v.dts, fill.lastPTS) + v.duration)
 	}

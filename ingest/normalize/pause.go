@@ -49,7 +49,9 @@ func (n *Normalizer) needsRepeats(s *sample) bool {
 	return !isBFrame && n.fill.repeater.Frame() != nil
 }
 
-// sampleLagAt returns how far the segmenter's samples fall behind with a frame at dts, in ticks.
+// sampleLagAt returns how far the segmenter's samples would be behind their frames, in ticks, if
+// the next frame were at dts. The part of a pause that does not fit into one sample adds to that
+// lag.
 func (v *videoTrack) sampleLagAt(dts int64) int64 {
 	return max(0, v.sampleLag+dts-v.dts-max(maxSampleTicks, v.duration))
 }
@@ -91,8 +93,9 @@ func (n *Normalizer) fillPause(s *sample) error {
 	return nil
 }
 
-// isReorderedPause reports whether the video up to a time has arrived although its decode times
-// have paused. With B-frames, decode times pause a few frames after the presentation does.
+// isReorderedPause reports whether the frames that are presented up to a time have arrived,
+// although the last decode time is earlier. With B-frames, decode times pause a few frames after
+// the presentation does.
 func (n *Normalizer) isReorderedPause(until int64) bool {
 	v := &n.video
 	overdue := until - v.time - v.duration/ticksPerMilli

@@ -8,8 +8,8 @@ import (
 )
 
 // insertSilence inserts silent audio if video at the given time leads audio by more than
-// silenceThreshold, because players stall at the end of either track. By then, admit has given up
-// waiting for the real audio.
+// silenceThreshold, because players stall at the end of either track. Normalizer.admit first makes
+// video wait for the real audio, so that wait is over by now.
 func (n *Normalizer) insertSilence(videoTime int64, arrival time.Time) error {
 	a := &n.audio
 	if n.run.audio == nil {
@@ -19,7 +19,9 @@ func (n *Normalizer) insertSilence(videoTime int64, arrival time.Time) error {
 	if until <= a.receivedEnd() {
 		return nil
 	}
-	if err := n.emitDecided(true); err != nil {
+	// Real audio that has arrived must precede the silence.
+	const final = true // no audio frame may wait for later ones
+	if err := n.emitDecided(final); err != nil {
 		return err
 	}
 	// Except at the start of a run, video advances by at most jumpThresholdMillis plus one frame,
@@ -97,7 +99,9 @@ func (n *Normalizer) handleLateAudio(s *sample) {
 	n.stats.AudioLag = time.Duration(lag) * time.Millisecond
 }
 
-// trackAudioLag tracks the audio lag and resets silenceThreshold to it after each lagWindowMillis.
+// trackAudioLag measures how far an audio frame's timestamp is behind the video's. a.lag is the
+// largest such lag since a.lagStart. After each lagWindowMillis, silenceThreshold is set to that
+// lag plus a margin, so the threshold can also fall.
 func (n *Normalizer) trackAudioLag(s *sample) {
 	a, v := &n.audio, &n.video
 	if !v.started {

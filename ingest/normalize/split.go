@@ -22,7 +22,9 @@ func (n *Normalizer) splitIfRequested(s *sample) error {
 		// keyframe.
 		origin, canStart = s.time+n.audio.shift, n.run.video == nil
 	}
-	// A stale frame may be from before the request, such as the end of a rehearsal.
+	// A stale frame is one that has waited in the normalizer for a noticeable time. It may date
+	// from before the sink wanted the split, for example from a rehearsal that has just ended, so
+	// the new run must not start with it.
 	split, err := sink.Split(canStart && !n.stall.isStale(s))
 	if err != nil {
 		return err

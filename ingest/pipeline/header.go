@@ -18,8 +18,8 @@ func newSpareHeader(previous media.Codec) *spareHeader {
 }
 
 // before returns a packet with the previous connection's parameters, which the caller must send
-// before p. It does so at most once: for the first audio frame that has no parameters of its own
-// and matches those.
+// before p. It does so at most once, for the first raw AAC frame that fits those parameters. It
+// never does so once the encoder has sent parameters itself, in a packet or in an ADTS header.
 func (h *spareHeader) before(p ingest.Packet) (header ingest.Packet, ok bool) {
 	if h.aac == nil || p.Kind != media.Audio || p.Track != 0 {
 		return header, false

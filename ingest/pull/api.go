@@ -47,7 +47,8 @@ func RegisterOn(n *Node, s *jobs.Supervisor, limiter *limit.Limiter, converter *
 }
 
 // save validates a request and converts it to the stored Setting. For a new URL of another server,
-// it also restricts the stream itself; see Node.restrict.
+// it also restricts the local stream: Node.restrict turns off its replay and keeps it from being
+// federated.
 func (p *Puller) save(ctx context.Context, r api.SettingRequest, in Request, old *Setting) (Setting, error) {
 	s, err := in.Apply(old)
 	// Whoever enters a new URL or resumes a suspended one becomes its author.

@@ -100,8 +100,8 @@ func (d *dubber) release(now time.Time, timeout time.Duration) error {
 				return err
 			}
 		}
-		// A nextAudio that is set lies beyond this frame, which shows that all of its audio has
-		// been sent.
+		// If nextAudio is set, it is later than this video frame, so all of the frame's audio has
+		// been sent. Otherwise the frame waits for more audio.
 		canWait := now.Sub(p.Arrival) < timeout && len(d.video) < maxQueued
 		if d.nextAudio == nil && canWait {
 			return nil

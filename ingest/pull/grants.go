@@ -7,12 +7,14 @@ import (
 	"shoal/internal/catalog/streamconfig"
 )
 
-// Grants declares the cameras and source URLs.
+// Grants declares the cameras and source URLs as grants: access that may have to end when a crew
+// member or an administrator leaves, a node is stolen, or a backup is restored.
 var Grants = &grants.Kind{
 	Name:         "source",
 	ActsByItself: true,
 	List: grants.InStreams(Name, func(s grants.Stored[Setting]) []grants.Grant {
-		// The two nil values are the audio and video devices, which only capture.Grants has.
+		// The grant's version identifies the source by its URL, audio device and video device. The
+		// two devices are nil here, and set only by capture.Grants.
 		return []grants.Grant{sourceGrant(s, Name, grants.Tuple(s.Value.URL, nil, nil))}
 	}),
 	Revoke: grants.DeleteStreamSetting(Name),

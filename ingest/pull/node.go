@@ -49,8 +49,9 @@ func (n *Node) maxBitRate(ctx context.Context) int {
 	return n.MaxBitRate
 }
 
-// restrict keeps a stream from being saved or federated. It changes the stream's own settings, so
-// that followers are told to delete their copies and the owner can undo it.
+// restrict turns off a stream's replay, and makes the stream unlisted if it would be federated. It
+// changes the stream's own settings, so that followers are told to delete their copies and the
+// owner can undo it.
 func (n *Node) restrict(ctx context.Context, v *catalog.Video) (err error) {
 	if v.Live != nil && v.Live.SaveReplay {
 		_, err = n.Catalog.UpdateLive(ctx, v.UUID, catalog.LiveChange{SaveReplay: new(false)})
@@ -65,9 +66,9 @@ func (n *Node) restrict(ctx context.Context, v *catalog.Video) (err error) {
 	return err
 }
 
-// endBroadcast ends the broadcast with the given session, once its origin is no longer public. If
-// it stayed open, viewers could still rewind it. A broadcast that continues with another source or
-// a fallback is left running.
+// endBroadcast ends the broadcast with the given session, after the other server has stopped
+// offering the pulled stream publicly. If the broadcast stayed open, viewers could still rewind it.
+// A broadcast that continues with another source or a fallback is left running.
 func (n *Node) endBroadcast(ctx context.Context, id media.LiveID, session string) {
 	status, _ := n.Lives.Get(id)
 	isRunning := status.State.IsOpen() && status.Session == session

@@ -19,8 +19,10 @@ type Unlister struct {
 }
 
 // Unlist makes the pending streams unlisted. It must succeed before a node federates, and needs
-// quorum only if there is a stream to change. Version 0.4.0 did not save Setting.UnlistPending, so
-// if neverFederated is set, every restricted stream counts as pending.
+// quorum only if there is a stream to change. Only restricted streams are affected: those that pull
+// another server's stream without Setting.KeepSettings. Such a stream is pending if
+// Setting.UnlistPending is set. Version 0.4.0 did not save that field, so with neverFederated,
+// every restricted stream counts as pending.
 func (u Unlister) Unlist(ctx context.Context, neverFederated bool) error {
 	entries, err := u.Settings.List(ctx, Name)
 	if err != nil {

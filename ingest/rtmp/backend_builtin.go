@@ -11,9 +11,10 @@ import (
 	"shoal/internal/media/amf0"
 )
 
-// builtinRTMP is a minimal RTMP implementation for platforms on which go-rtmp does not compile. It
-// relies on the guard to deliver only commands, each in one chunk with a full header and with
-// correctly typed arguments. One goroutine per connection both reads and writes.
+// builtinRTMP is a minimal RTMP implementation for platforms on which go-rtmp does not compile.
+// Package guard filters the client's data first, and delivers only commands, each in one chunk with
+// a full header and with correctly typed arguments. One goroutine per connection both reads and
+// writes.
 type builtinRTMP struct{}
 
 func (builtinRTMP) start(rw io.ReadWriteCloser, h handler) {

@@ -17,8 +17,8 @@ import (
 	"shoal/internal/media/amf0"
 )
 
-// goRTMP adapts yutopp/go-rtmp v0.0.7. It relies on the guard's filtering: the library sees only
-// commands that it knows, at most maxStreams streams and no media.
+// goRTMP adapts yutopp/go-rtmp v0.0.7. Package guard filters the client's data first, so the
+// library sees only commands that it knows, at most maxStreams streams and no media.
 type goRTMP struct {
 	log logrus.FieldLogger
 }
@@ -52,7 +52,7 @@ func (g goRTMP) start(rw io.ReadWriteCloser, h handler) {
 		Logger:           g.log,
 	}
 	server := gortmp.NewServer(&gortmp.ServerConfig{
-		OnConnect: func(net.Conn) (io.ReadWriteCloser, *gortmp.ConnConfig) { return waitingConn{rw, c}, cfg },
+		OnConnect: func(net.Conn) (io.ReadWriteCloser, *gortmp.ConnConfig) { return libraryConn{rw, c}, cfg },
 	})
 	// Serve is the library's only server entry point. It starts the connection's goroutine and
 	// calls Accept again, which closes the server so that Serve returns.
@@ -78,15 +78,16 @@ func (s *singleListener) Accept() (net.Conn, error) {
 func (s *singleListener) Close() error   { return nil }
 func (s *singleListener) Addr() net.Addr { return &net.TCPAddr{} }
 
-// waitingConn is a connection whose Close also waits for the library's writer goroutine.
-type waitingConn struct {
+// libraryConn is the connection that the library gets. Its Write replaces the library's reply to
+// connect, and its Close waits for the library's writer goroutine.
+type libraryConn struct {
 	io.ReadWriteCloser
 	adapter *handlerAdapter
 }
 
 // Write replaces the library's reply to connect, which has no room for Enhanced RTMP properties.
 // The library writes one chunk per call.
-func (w waitingConn) Write(p []byte) (int, error) {
+func (w libraryConn) Write(p []byte) (int, error) {
 	// A chunk's first byte holds its header format in the top two bits, and its chunk stream below.
 	const firstChunk, continuationChunk = commandChunkStream, 3<<6 | commandChunkStream
 	switch {
@@ -105,7 +106,7 @@ func (w waitingConn) Write(p []byte) (int, error) {
 	return w.ReadWriteCloser.Write(p)
 }
 
-func (w waitingConn) Close() error {
+func (w libraryConn) Close() error {
 	w.adapter.awaitStop()
 	return w.ReadWriteCloser.Close()
 }

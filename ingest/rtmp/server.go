@@ -131,7 +131,8 @@ func (s *Server) Shutdown(ctx context.Context) error {
 func (s *Server) accept(conn net.Conn) {
 	c := newConnection(s, conn)
 	var err error
-	// The guard enforces the publish timeout, and the limiter counts evictions.
+	// c.guard enforces the publish timeout itself, so the limiter must not. The limiter calls evict
+	// to make room for a newer connection.
 	evict := func() { c.guard.Abort(limit.ErrTooMany) }
 	if c.peer, err = s.limiter.AdmitWithoutTimeout(limit.AddrPort(conn.RemoteAddr()), evict); err != nil {
 		_ = conn.Close()

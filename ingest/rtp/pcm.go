@@ -29,8 +29,9 @@ func newPCM(ctx context.Context, t *Track, in convert.Input, bits int) (*pcmDepa
 }
 
 func (d *pcmDepacketizer) write(p *rtp.Packet, pts int64, _ bool, at time.Time) error {
-	// For other codecs, a packet's arrival time is paired with the start time of its last frame.
-	// PCM has no frames, so assume that the last frame is as long as a video frame.
+	// Track.observe relates timestamps to arrival times. For other codecs, it gets the timestamp of
+	// a packet's last frame. PCM has no frames, so assume that the last frame is as long as a video
+	// frame.
 	packetSamples := int64(len(p.Payload) / d.sampleSize)
 	frameSamples := assumedFrameTicks * int64(d.track.clock.rate) / videoClockRate
 	lastFrameStart := pts + max(packetSamples-frameSamples, 0)

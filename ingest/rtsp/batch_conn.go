@@ -10,8 +10,8 @@ const (
 	// readInterval is the interval between reads. Wake-ups are most of the CPU cost of ingest, so
 	// all senders are read at the same moments. The interval is longer than a frame at 30 frames/s,
 	// so a read rarely finds nothing. It is not a multiple of a usual frame duration, so some
-	// frames are read almost as they arrive. Track alignment relies on the arrival times of those
-	// frames.
+	// frames are read almost as they arrive. Package rtp uses the arrival times of those frames to
+	// synchronize audio and video.
 	readInterval = 35 * time.Millisecond
 	// batchSize is enough for the data of one readInterval at 15 Mbit/s. The library would read 4
 	// KiB at a time.

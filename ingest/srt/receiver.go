@@ -24,8 +24,8 @@ const (
 	// ackInterval is longer than libsrt's, to save CPU. Losses are reported separately and at once.
 	ackInterval    = 100 * time.Millisecond
 	minNAKInterval = 20 * time.Millisecond
-	// maxLateRate limits retransmitted and duplicate packets per second. The queue is searched for
-	// each one, on the goroutine that all connections share.
+	// maxLateRate limits retransmitted and duplicate packets per second. Each of them costs a
+	// search of the queue, and one goroutine serves all connections.
 	maxLateRate = 2000
 )
 

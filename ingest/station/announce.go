@@ -30,8 +30,9 @@ func (s *Service) announce(id media.LiveID, title string) {
 	s.opts.SetTrack(id, title, track)
 }
 
-// Program implements titles.Options.Program. A scheduled show is not named while music or someone
-// else fills in for it.
+// Program implements titles.Options.Program. It names the scheduled show only while that show is
+// really on the air: not during filler music, and not while someone other than the show's
+// presenters is live.
 func (s Shows) Program(ctx context.Context, id media.LiveID) (program titles.Program) {
 	status, _ := s.Status(id)
 	stream, _ := s.Store.Get(ctx, id)

@@ -57,8 +57,9 @@ func (s *Service) publishOnlyShows(c *api.Call, _, _ *api.None) (musicReplays, e
 	return musicReplays{len(replays)}, err
 }
 
-// keepingMusicPrivate makes the DELETE among a station setting's operations refuse to publish music.
-// An ordinary stream publishes all that it plays, including the running recording.
+// keepingMusicPrivate adds a check to the DELETE operation of the station setting. Deleting that
+// setting turns the station into an ordinary stream, which publishes all that it plays, including
+// the running recording. The check refuses the deletion if that would publish private music.
 func (s *Service) keepingMusicPrivate(operations []api.Operation) []api.Operation {
 	op := &operations[slices.IndexFunc(operations, func(o api.Operation) bool { return o.Method == http.MethodDelete })]
 	remove := op.Run

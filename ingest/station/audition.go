@@ -40,9 +40,10 @@ var (
 func (s *Service) audition(ctx context.Context, st *streamState, name string, r broadcast.Request, open ingest.Open) *audition {
 	// The request's context ends once the source has its reply, but the audition lasts longer.
 	ctx = context.WithoutCancel(ctx)
-	// Let the source look up its stream once, although it is not on the air (see StreamByPassword).
+	// An Icecast source looks up its stream once, just after it was accepted. This entry makes
+	// StreamByPassword answer that lookup, although the source is not on the air.
 	st.auditioning.Store(name, true)
-	r.AwaitsMedia = false // media will have arrived by the time the request is repeated
+	r.AwaitsMedia = false // admit below runs only after audio has arrived
 	admit := func() (ingest.Session, error) {
 		ctx, cancel := context.WithTimeout(ctx, auditionTimeout)
 		defer cancel()

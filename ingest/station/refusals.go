@@ -55,7 +55,8 @@ func (r *refusals) add(e refusal, show string) {
 	})
 }
 
-// renew returns the block on a source and extends it. The result is zero if there is none.
+// renew returns a source's entry if the source is still blocked, and restarts its blockTimeout.
+// Otherwise it returns the zero entry.
 func (r *refusals) renew(name string) refusalEntry {
 	r.mu.Lock()
 	defer r.mu.Unlock()

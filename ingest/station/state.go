@@ -50,14 +50,15 @@ func (s *Service) newDeck(id media.LiveID) *playout.Deck {
 	return deck
 }
 
-// isIntended reports whether a track is scheduled, or fills time that the schedule, a short recording
-// or an absent presenter leaves free. Other music replaces a source that has failed, which raises an
-// alert.
+// isIntended reports whether a track plays as planned. That is so if the track is scheduled, if it
+// is the music after a show's last track, or if no playlist or URL is scheduled now. Any other
+// track replaces a source that has failed, which raises an alert.
 func isIntended(p *playout.Playing, schedule *stations.Schedule, now time.Time) bool {
 	if schedule == nil {
 		return false
 	}
-	// The programs are in order of preference, so index 0 is the scheduled slot if it has a name.
+	// p.Choice.Program is the index of the playing program, in order of preference, and p.Program
+	// is its name. The first program is the schedule's slot, unless it has no name.
 	isFirstChoice := p.Program != "" && p.Choice.Program == 0
 	airing := schedule.At(now)
 	isFreeTime := airing == nil || airing.Playlist+airing.URL == ""

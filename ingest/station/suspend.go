@@ -37,7 +37,8 @@ func suspendedURLs(s *stations.Schedule) (urls []string) {
 	return urls
 }
 
-// resumeURL makes a user the author of a URL if it is suspended.
+// resumeURL resumes a suspended URL, and makes the user its author. Replacing the Authorship also
+// clears its Suspended field.
 func resumeURL(s *stations.Schedule, url string, user int64) {
 	if origin := s.Origins[url]; origin.Suspended {
 		origin.Authorship = streamconfig.Authorship{AddedBy: user}

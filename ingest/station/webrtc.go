@@ -18,8 +18,8 @@ import (
 
 const (
 	opusRate = 48000 // Hz
-	// maxFilledGap is the longest loss that is replaced with silence, in samples. After a longer one,
-	// the music has taken over.
+	// maxFilledGap is the longest loss that is replaced with silence, in samples. During a longer
+	// loss, the station's fallback music takes over.
 	maxFilledGap = 3 * opusRate
 )
 

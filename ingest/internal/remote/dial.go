@@ -22,6 +22,8 @@ type dialer struct {
 	last         netip.AddrPort // zero before the first connection
 }
 
+// dial tries the address as a public one first. dialPublic refuses a private address with
+// fetch.ErrForbidden, and dial then tries again without that check if allowPrivate is set.
 func (d *dialer) dial(ctx context.Context, network, address string) (net.Conn, error) {
 	d.mu.Lock()
 	allowPrivate := d.allowPrivate
@@ -36,7 +38,8 @@ func (d *dialer) dial(ctx context.Context, network, address string) (net.Conn, e
 	}
 	d.mu.Lock()
 	defer d.mu.Unlock()
-	if public && !d.last.IsValid() { // the first connection is to the entered URL
+	// The first connection is to the entered URL. If that host is public, all later ones must be too.
+	if public && !d.last.IsValid() {
 		d.allowPrivate = false
 	}
 	d.last = limit.AddrPort(conn.RemoteAddr())

@@ -43,7 +43,7 @@ func (k fileKind) cost(size int64) int64 {
 	case k.isMedia:
 		return 2*size + queueSize(size) // the download, its frames and the queue
 	case size > smallFileSize:
-		return 4 * size // the download, its text, the previous text and the selector's copy
+		return 4 * size // the download, its text, the previous text and a copy for choosing the HLS variant
 	}
 	return 0
 }

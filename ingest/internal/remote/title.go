@@ -29,6 +29,8 @@ func cleanTitle(raw string) string {
 // removeFields reduces a title such as `Artist - text="Song" id="1"` to "Artist - Song". A value
 // lasts until the next field, because quotes in it are not escaped.
 func removeFields(title string) string {
+	// Each match in names has the field's name at index 1. values[0] is the text before the first
+	// field, so the value of field i is values[i+1].
 	names, values := titleField.FindAllStringSubmatch(title, -1), titleField.Split(title, -1)
 	fields := map[string]string{}
 	for i, name := range names {
