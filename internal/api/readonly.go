@@ -9,7 +9,7 @@ import (
 
 // readOnlyOperations lists the operations that need a login and are open to read-only API tokens.
 // Many other replies contain a secret that grants writing, such as a link, a password or a backup,
-// so a new operation is closed until it is listed here.
+// so such tokens cannot call a new operation until it is listed here.
 var readOnlyOperations = []string{
 	// The account.
 	"getMe", "getMyQuota", "getMyRating", "listMyVideos", "listMyComments", "listNotifications",

@@ -11,8 +11,9 @@ import (
 	"shoal/relay/vod"
 )
 
-// Pace makes a handler's responses to outside clients yield to the viewers on the line. Administrators
-// are exempt, because they may be on their way to lift a limit.
+// Pace slows a handler's responses to clients outside the local network, so that viewers of streams
+// have priority on the node's Internet line. Administrators are exempt, because they may be on
+// their way to lift a limit.
 func (p *Policy) Pace(next http.Handler) http.Handler {
 	return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		from := api.RemoteAddr(r)
@@ -37,7 +38,7 @@ func (p *Policy) PaceDownload(ctx context.Context, w http.ResponseWriter, bitRat
 	peer := vod.DownloadPeer(ctx)
 	unmark := p.Line.Meter.Mark(peer, linemeter.Bulk)
 	// Without an uplink budget, a download that crosses the Internet line is paced by that line.
-	// The zero address makes it yield to all other visitors.
+	// PaceOnLine gives the zero address the lowest priority.
 	if p.Limiter.Status().UplinkBudget == 0 && p.Line.Meter.IsOutside(peer.Addr()) {
 		return p.Limiter.PaceOnLine(ctx, w, netip.Addr{}), unmark
 	}

@@ -22,8 +22,8 @@ type Videos struct {
 }
 
 // Access returns whether the Internet line has room for the sender of a request, and whether that
-// viewer is asked to share (P2P). A request without an address gets the result that applies to all
-// of a video's viewers.
+// viewer is asked to share (P2P). rest.LineAccess explains each field. A request without an address
+// gets the result that applies to all of a video's viewers.
 func (d Videos) Access(r *http.Request, v *catalog.Video) rest.LineAccess {
 	p, id := d.Policy, media.LiveID(v.UUID)
 	a := rest.LineAccess{Automatic: p.Line.isAutomatic()}

@@ -61,7 +61,7 @@ func (m *Monitor) recordTest(tested, saved *Setting, err error) {
 		return
 	}
 	m.working.Store(saved)
-	// nil differs from the setting of any failure, so this clears the failure whatever its age.
+	// clearFailure treats nil as a changed setting, so it clears the failure whatever its age.
 	m.clearFailure(nil)
 }
 

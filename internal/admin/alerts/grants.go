@@ -25,7 +25,8 @@ type storedSetting struct {
 	RecipientsAddedBy map[string]int64 `json:"recipientsAddedBy,omitempty" narrow:"none"` // by address
 }
 
-// Declaration declares which values of the setting are narrower.
+// Declaration registers the setting. Its "narrow" tags say which value of each field publishes
+// less, and so wins in a merge or a restore; see package narrow.
 var Declaration = siteconfig.Declare[storedSetting](SettingName)
 
 // server identifies the SMTP account, so that a change of the host or the username can be detected.

@@ -43,8 +43,8 @@ func loadHistory(file string, checks *health.Monitor) *history {
 	return h
 }
 
-// keyOf identifies a problem across nodes and over time. Unlike an event, a problem that recurs
-// keeps its key.
+// keyOf identifies a problem across nodes and over time. Each occurrence of an event, such as a
+// repair, has its own key. Any other problem has the same key each time that it recurs.
 func (h *history) keyOf(p Problem) string {
 	if !h.checks.Reason(p.Kind).IsEvent {
 		p.Event = ""

@@ -55,8 +55,9 @@ func problemOf(r *health.Result) Problem {
 	}
 }
 
-// problemsOf returns the problems among results. Several checks or nodes may find the same problem, which
-// is then listed once. So are a subject's unknown results, because they usually have one cause.
+// problemsOf returns the problems among results. Several checks or nodes may find the same problem,
+// which is then listed once. All of a subject's results that could not be checked also become one
+// problem, because they usually have one cause.
 func problemsOf(results []health.Result) []Problem {
 	problems := []Problem{}
 	for i := range results {

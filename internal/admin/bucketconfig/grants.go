@@ -15,7 +15,8 @@ type storedSetting struct {
 	AddedBy int64 `json:"addedBy,omitempty" narrow:"none"` // the ID of the user who saved the setting
 }
 
-// Declaration declares which values of the setting are narrower.
+// Declaration registers the setting. Its "narrow" tags say which value of each field publishes
+// less, and so wins in a merge or a restore; see package narrow.
 var Declaration = siteconfig.Declare[storedSetting](settingName)
 
 var errStranded = api.CodeErrorf(http.StatusConflict, "bucket_test_failed",

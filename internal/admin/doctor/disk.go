@@ -26,8 +26,8 @@ const (
 
 // checkDisk checks the file system that holds the recordings, or that will hold them.
 func (c *checker) checkDisk() []result {
-	// Only a running node skips the test, and it monitors its free space itself. So nothing is left
-	// to check.
+	// There are two checks: free space and write speed. Only a running node sets skipSpeedTest, and
+	// a running node monitors its free space itself. So neither check is needed.
 	if c.skipSpeedTest {
 		return nil
 	}

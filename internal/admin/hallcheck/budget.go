@@ -13,14 +13,15 @@ import (
 	"shoal/internal/sys/atomicfile"
 )
 
-// Budget is an estimate that the organizer has applied.
+// Budget limits the viewers on the venue's local network (the hall). The organizer sets it from the
+// estimate of a hall check.
 type Budget struct {
 	Phones  int64 `json:"phones" rule:"required,min=1,max=1000000"`
 	BitRate int64 `json:"bitRate" rule:"required,min=16000,max=100000000" doc:"For each phone, in bit/s."`
 }
 
-// BudgetFile stores the budget on this node only, because a public server has no share in the hall's
-// Wi-Fi and may be out of reach.
+// BudgetFile stores the budget on this node only, because the cluster's server on the Internet does
+// not use the hall's Wi-Fi, and may be unreachable.
 type BudgetFile struct {
 	path    string
 	writing sync.Mutex // orders the writers; readers do not wait

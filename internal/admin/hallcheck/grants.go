@@ -6,9 +6,9 @@ import (
 	"shoal/internal/catalog/grants"
 )
 
-// Grants declares the volunteers' link. Only this node knows the link, so another node cannot
-// revoke it. If its author loses access there, the link ends when its lease runs out, because the
-// author can no longer renew it.
+// Grants declares the volunteers' link. Only this node knows the link, so another node that removes
+// the author's access cannot revoke the link. The link then soon expires by itself, because only
+// the author's status requests extend its lifetime (see Service.status).
 func (s *Service) Grants() *grants.Kind {
 	return &grants.Kind{
 		Name: "hall check",

@@ -7,7 +7,7 @@ import (
 	"shoal/internal/network/nodes"
 )
 
-// Boards lists the boards for which this node is the public server.
+// Boards lists the venues' nodes (boards) for which this node is the server on the Internet.
 func Boards(a *agent.Agent, statuses *nodes.Board) (boards []Board) {
 	if a.Standalone() {
 		return nil

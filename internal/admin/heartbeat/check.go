@@ -9,7 +9,8 @@ import (
 )
 
 const (
-	// maxRefusals lets the monitor miss one request, which its own grace time covers.
+	// maxRefusals is how many heartbeats in a row the external monitor must refuse before that is a
+	// problem. The monitor has a grace time, so it tolerates one missing heartbeat.
 	maxRefusals = 2
 	// maxAge is how long an attempt counts as an observation.
 	maxAge = 3 * interval

@@ -10,7 +10,8 @@ type storedSetting struct {
 	AddedBy int64 `json:"addedBy,omitempty" narrow:"none"` // the ID of the user who saved the setting
 }
 
-// Declaration declares which values of the setting are narrower.
+// Declaration registers the setting. Its "narrow" tags say which value of each field publishes
+// less, and so wins in a merge or a restore; see package narrow.
 var Declaration = siteconfig.Declare[storedSetting](SettingName)
 
 // Grants declares the monitor's URL.

@@ -30,8 +30,9 @@ func (t Topology) Owner(id media.LiveID) string {
 }
 
 // Gateway picks the node that sends the restreams of the ingest node (owner): one that is outside
-// the owner's private network. It keeps the current gateway if it can. The choice is not settled
-// while a connected node has yet to report its link to the owner.
+// the owner's private network. It keeps the current gateway if it can, and returns "" if no node is
+// outside. settled is false if the choice may still change, because a reachable node has not
+// reported its link to the owner yet.
 func (t Topology) Gateway(owner, current string) (gateway string, settled bool) {
 	all, _ := t.Statuses.Topology()
 	i := slices.IndexFunc(all, func(v nodes.Vertex) bool { return v.ID == owner })
@@ -40,20 +41,21 @@ func (t Topology) Gateway(owner, current string) (gateway string, settled bool) 
 	}
 	settled = true
 	for _, v := range all {
-		// A node that is not linked has not reported its link to the owner, so it may be anywhere.
-		isOutside, linked := t.Statuses.Outside(v.ID, owner)
-		linked = linked && v.Connectivity != nil
-		isOutside = isOutside && linked
+		// A node's location is known only if the node is reachable (it has a Connectivity) and has
+		// reported its link to the owner. Otherwise it may be anywhere.
+		isOutside, isLocationKnown := t.Statuses.Outside(v.ID, owner)
+		isLocationKnown = isLocationKnown && v.Connectivity != nil
+		isOutside = isOutside && isLocationKnown
 		if v.Draining || v.ID == owner {
 			continue
 		}
 		switch {
 		// Keep the current gateway even while it is unreachable.
-		case v.ID == current && (isOutside || !linked):
+		case v.ID == current && (isOutside || !isLocationKnown):
 			return current, true
 		case isOutside:
 			gateway = cmp.Or(gateway, v.ID)
-		case !linked && t.Agent.Alive(v.ID):
+		case !isLocationKnown && t.Agent.Alive(v.ID):
 			settled = false
 		}
 	}

@@ -10,8 +10,8 @@ import (
 // Like any other change, it is "on trial": if it changes the web address, it is undone unless an
 // administrator confirms it.
 
-// listenersToOpen returns the listeners that c turns on, if the running node can open them and they
-// are the whole difference to next. Otherwise it returns nil.
+// listenersToOpen returns the closed listeners that c turns on and that can be opened without a
+// restart. next holds the settings after c. The result is nil if c also changes anything else.
 func (s *Service) listenersToOpen(c Change, next settings) []listener {
 	var requested []listener
 	if c.HTTPS != nil && c.HTTPS.Mode == httpsLocal {

@@ -32,7 +32,9 @@ type settingsFile struct {
 	Undone   *Undone  `json:"undone,omitempty"`
 }
 
-// convert returns the file with a conversion applied to all its settings.
+// convert applies a conversion to both the confirmed settings and those on trial. The file stores
+// only the differences from the protocols that the installer turned on. settings.withInstalled adds
+// those protocols after reading, and settings.withoutInstalled removes them before writing.
 func (f settingsFile) convert(conversion func(settings, *config.Config) settings, base *config.Config) settingsFile {
 	f.Settings = conversion(f.Settings, base)
 	if f.Trial != nil {
@@ -163,16 +165,17 @@ func (s *Store) Recover(key string, cause error) bool {
 func (s *Store) skipSetting(key string, cause error) {
 	s.log.Error("starting without a network setting", "key", key, "error", cause)
 	s.failed[key] = cause.Error()
-	s.listFailures()
+	s.publishFailures()
 }
 
 // clearFailure records that a skipped setting works now.
 func (s *Store) clearFailure(key string) {
 	delete(s.failed, key)
-	s.listFailures()
+	s.publishFailures()
 }
 
-func (s *Store) listFailures() {
+// publishFailures copies the errors in s.failed to s.failures, where Failures reads them.
+func (s *Store) publishFailures() {
 	s.failures.Store(new(strings.Join(slices.Sorted(maps.Values(s.failed)), "\n")))
 }
 

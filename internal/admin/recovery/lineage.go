@@ -16,8 +16,9 @@ const lineageSetting = "lineage"
 // LineageDeclaration declares the setting that holds the state's lineage.
 var LineageDeclaration = siteconfig.PublishesNothing(lineageSetting)
 
-// lineage says which lists of restrictions a state already includes. It is part of that state, and
-// so of its backups.
+// lineage says which lists of restrictions (files that name withdrawn content and revoked access) a
+// state already includes. It is part of that state, and so of its backups. Each restore or forced
+// promotion begins a new generation of the state, and with it a new branch of its history.
 type lineage struct {
 	// Branches has a random ID for each generation that a restore or promotion began. Two restores of
 	// one backup have the same generation, but their log indexes cannot be compared.
@@ -32,19 +33,21 @@ func (l lineage) branch(generation uint64) uint64 { return cmp.Or(l.Branches[gen
 
 func (l lineage) hasApplied(list entry) bool { return slices.Contains(l.Lists, list.id()) }
 
-// precedes reports whether a list was written before p. One with p's index counts as later, because
-// Shoal 0.5.0 did not mark the lists that include queued changes. The sequence of a list is the ID
-// of the branch on which it was written.
+// precedes reports whether a list was written on p's branch, before p. For a list, entry.sequence
+// holds the ID of its branch. A list with exactly p's index counts as later. It may include changes
+// that were queued without quorum, and Shoal 0.5.0 did not mark such lists.
 func (l lineage) precedes(list entry, p Position) bool {
 	return list.sequence == l.branch(p.Generation) && list.index < p.Index
 }
 
-// hasCommitted reports whether a state of the given generation includes all that a list's node had committed.
+// hasCommitted reports whether the state includes all changes that were committed when a list was
+// written. p is the position from which the state continues, and generation is its current
+// generation.
 func (l lineage) hasCommitted(list entry, p Position, generation uint64) bool {
 	if p.Joined {
-		// A joined state has no position of its own. It includes a list from its current branch,
-		// and a list from an earlier branch that was written before the state forked from that
-		// branch.
+		// The node has joined a cluster and taken its state, so p has no generation or index. That
+		// state includes every list of its current branch. From an earlier branch, it includes the
+		// lists that were written before the fork.
 		return list.sequence == l.branch(generation) || list.index < l.Forks[list.sequence]
 	}
 	return l.precedes(list, p)

@@ -55,7 +55,8 @@ func SaveLogin(ctx context.Context, p state.Proposer, r state.Reader) error {
 	return settings.Set(ctx, loginSetting, l)
 }
 
-// keepingLogin calls revoke, and then makes sure that the person who has restored the state can log in.
+// keepingLogin calls revoke, which applies a list of restrictions and may thereby disable
+// passwords. It then makes sure that the person who has restored the state can still log in.
 func (s Source) keepingLogin(ctx context.Context, revoke func() error) error {
 	l, err := siteconfig.Get[Login](ctx, s.State.SiteConfig, loginSetting)
 	if err != nil {

@@ -32,15 +32,17 @@ func (s *Scheduler) SyncBeforeReply(next http.Handler) http.Handler {
 // date, because a later list finds what was withdrawn by comparison with the previous one.
 func (s *Scheduler) PrepareBackup(ctx context.Context) {
 	for _, k := range s.keepers {
-		k.needed.Store(true)
+		k.needed.Store(true) // once a backup exists, each location needs a list
 	}
 	s.SyncDisk(ctx)
 }
 
-// SyncDisk waits until the keeper of the disk has tried to store the current state. It only wakes the
-// keeper of the bucket, which may be far away.
+// SyncDisk updates the list of restrictions in each location. A keeper is the goroutine that writes
+// one location's list. SyncDisk waits until the disk's keeper has tried to write it. It does not
+// wait for the bucket's keeper, because the bucket may be far away.
 func (s *Scheduler) SyncDisk(ctx context.Context) {
-	// The first keeper is the disk's. The second, if there is one, is the bucket's.
+	// The first keeper is the disk's. The second, if there is one, is the bucket's. A request is a
+	// channel, which the keeper closes after its next update.
 	for _, k := range s.keepers[1:] {
 		select {
 		case k.requests <- make(chan struct{}):

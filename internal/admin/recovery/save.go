@@ -84,8 +84,8 @@ func create(ctx context.Context, e entry, src Source) (entry, error) {
 	if err := f.Sync(); err != nil {
 		return e, err
 	}
-	// Drop the file from the page cache before reading it back.
-	diskio.Evict(f) // verify the disk, not the page cache
+	// Drop the file from the page cache, so that the check reads what is on the disk.
+	diskio.Evict(f)
 	summary, err := backup.Check(ctx, io.NewSectionReader(f, 0, w.written))
 	if err != nil {
 		return e, fmt.Errorf("verify backup: %w", err)

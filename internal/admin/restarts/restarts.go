@@ -45,7 +45,8 @@ func (n Node) File() string { return filepath.Join(n.DataDir, "sources.json") }
 func (n Node) Now() absence.Moment {
 	var now absence.Moment
 	now.Wall, now.Confirmed = n.Clock.Read()
-	// A test that changes the clock simulates another machine, whose boot is unknown.
+	// A test that changes the clock simulates another machine, so the real boot ID and uptime do
+	// not apply and are left empty.
 	isSimulated := n.IsClockSimulated || time.Since(now.Wall).Abs() > clock.Tolerance
 	if !isSimulated {
 		now.Boot, now.Uptime = absence.ReadBoot(os.DirFS("/"))

@@ -22,7 +22,8 @@ func Borrow(l *listen.TCP) *BorrowedListener {
 	return &BorrowedListener{owner: l, conns: make(chan net.Conn), ctx: ctx, cancel: cancel}
 }
 
-// Serve passes connections to serve until b is closed. The caller must shut the server down first.
+// Serve passes connections to serve until b is closed. The caller must shut down the server behind
+// serve before it closes b.
 func (b *BorrowedListener) Serve(serve func(net.Listener) error) error {
 	served := make(chan error, 1)
 	go func() { served <- serve(b) }()
@@ -30,6 +31,8 @@ func (b *BorrowedListener) Serve(serve func(net.Listener) error) error {
 	return <-served
 }
 
+// offer hands a connection to Accept. It returns false once b is closed, and the connection then
+// waits for the node's real server.
 func (b *BorrowedListener) offer(c net.Conn, _ []byte) bool {
 	select {
 	case b.conns <- c:

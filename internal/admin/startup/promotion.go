@@ -62,9 +62,9 @@ func (s *State) endPromotedSessions(ctx context.Context) error {
 }
 
 // KeepUnsavedSessions must be called before the open sessions of a restored or promoted state are
-// ended. A session that saves no replay, such as that of a Do not record talk, may have gone on to
-// record other talks that this state never learned of. Marking its replay as withheld keeps those
-// as a private replay, where they would otherwise be erased.
+// ended. Ending a session that saves no replay, such as that of a "Do not record" talk, erases its
+// recording. But this state may be out of date, and the recording may also contain later talks that
+// should be kept. WithholdReplay therefore keeps such a recording as a private replay.
 func KeepUnsavedSessions(ctx context.Context, c *catalog.Catalog) error {
 	open, err := c.OpenSessions(ctx)
 	for _, s := range open {

@@ -15,8 +15,9 @@ func (s *State) IsNew(ctx context.Context) (bool, error) {
 	return pristine && !settings.SetUp && !s.Agent.Joined() && !s.Agent.Several(), errors.Join(settingsErr, err)
 }
 
-// MayRecover reports whether recordings without a video may be given one. A new node waits, because a
-// backup or a cluster may yet bring the catalog that knows them.
+// MayRecover reports whether the node may create videos for the recordings on its disk that have
+// none. A new node may not, because restoring a backup or joining a cluster may yet bring their
+// videos.
 func (s *State) MayRecover(ctx context.Context) (bool, error) {
 	if err := s.Agent.Node().Consistent(ctx); err != nil {
 		return false, err

@@ -14,8 +14,8 @@ func (m *Monitor) localFlow(id media.LiveID, node string) *Flow {
 			if f.Stream != id {
 				continue
 			}
-			// The main rendition supplies the figures. Any other one that is being sent is a lower
-			// quality.
+			// The main rendition supplies the figures. Any other rendition is a lower quality. A
+			// rendition is withheld while its video is not being sent.
 			if f.Rendition == media.Main {
 				flow.Withheld, flow.DroppedGroups, flow.Backlog = f.Withheld, f.DroppedGroups, f.Backlog
 				found = true

@@ -6,14 +6,15 @@ import (
 	"shoal/cluster/state"
 )
 
-// maxParts limits a summary. It covers a full program with a pause after each talk.
+// maxParts limits the parts in a broadcast's summary. It is enough for a conference room's full
+// program with a pause after each talk.
 const maxParts = 256
 
 // part is one session of a broadcast. A rollover ends a session and continues the broadcast in a
 // new one, for example between two talks.
 type part struct {
 	session   string
-	recording string // "" without a replay; differs from session once a cut has moved
+	recording string // "" without a replay; differs from session if the cut between two replays was moved
 	bytes     int64  // the recording's size, if the part ended in a rollover
 }
 

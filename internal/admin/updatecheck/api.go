@@ -23,7 +23,8 @@ type Setting struct {
 	TimeZone string `json:"timeZone" narrow:"none" rule:"required,line,max=64" doc:"Defines the night. An IANA name such as Europe/Paris."`
 }
 
-// Declaration declares which values of the setting are narrower.
+// Declaration registers the setting. Its "narrow" tags say which value of each field publishes
+// less, and so wins in a merge or a restore; see package narrow.
 var Declaration = siteconfig.Declare[Setting](SettingName)
 
 type updateCheck struct {

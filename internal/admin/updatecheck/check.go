@@ -32,8 +32,8 @@ var (
 	}
 )
 
-// Check reports whether this node learns of new releases, that there is one, and that it has failed to
-// install it.
+// Check returns the health check for updates. It reports three problems: the search for a release
+// fails, a newer release is available, or this node has failed to install that release.
 func (s *Service) Check() health.Check {
 	return health.Check{Name: "updates", Reasons: []*health.Reason{checkFailed, updateAvailable, updateFailed}, Observe: s.observe}
 }

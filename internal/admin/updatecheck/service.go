@@ -100,8 +100,8 @@ func (s *Service) Run(ctx context.Context) {
 }
 
 func (s *Service) poll(ctx context.Context) error {
-	// Note a running stream at every poll, so that MayInstall knows how long the node has been
-	// idle.
+	// noteActivity updates lastBusy if a stream is running. It is called at every poll, so that
+	// MayInstall knows how long the node has been idle.
 	s.noteActivity()
 	if s.consent(ctx) == nil {
 		return nil

@@ -13,7 +13,9 @@ import (
 // Layout answers from this node's view of the cluster. It is safe for concurrent use.
 type Layout struct{ Agent *agent.Agent }
 
-// IsHere reports whether this node queues changes while it is cut off from the chosen voter.
+// IsHere reports whether this node is at a venue. An administrator can choose one node as the
+// cluster's voter. Every other node is then at a venue (Agent.AtVenue), and keeps working while it
+// is cut off from the voter.
 func (l Layout) IsHere() bool { return l.Agent.AtVenue(l.Agent.ID()) }
 
 // Boards lists the nodes that can reach a venue's cameras, whether or not they are online.
@@ -36,8 +38,9 @@ func (l Layout) OtherBoards() []string {
 }
 
 // QueuesChanges reports whether changes may wait for quorum instead of failing. That applies at a
-// venue, and on a node that is about to become the only voter. The latter commits them after its
-// restart, including the audit log entry of the request for its promotion.
+// venue. It also applies on a node that is about to be promoted to the only voter. Such a node
+// commits the changes after its restart, including the audit log entry of the request for its
+// promotion.
 func (l Layout) QueuesChanges() bool { return l.IsHere() || l.Agent.PromotionRequested() }
 
 // PublicServers lists the other nodes that have a public address. On a venue's node, it also lists

@@ -11,7 +11,8 @@ type storedSetting struct {
 	AddedBy int64 `json:"addedBy,omitempty" narrow:"none"` // see grants.Grant.Author
 }
 
-// Declaration declares which values of the setting are narrower.
+// Declaration registers the setting. Its "narrow" tags say which value of each field publishes
+// less, and so wins in a merge or a restore; see package narrow.
 var Declaration = siteconfig.Declare[storedSetting](settingName)
 
 // Grants registers the proxy as a grant: an outside party that is trusted with data or access. The

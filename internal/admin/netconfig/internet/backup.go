@@ -21,9 +21,9 @@ func Export(dataDir string) (json.RawMessage, error) {
 	return json.Marshal(s)
 }
 
-// Restore gives a stopped node the name and the credentials from Export, unless it has a name. The
-// node is closed, and updates no name until an administrator opens it. The old server may still be
-// in use, and the router may still forward its port.
+// Restore gives a stopped node the DNS name and the credentials from Export, unless the node has a
+// name. The node stays closed to the Internet, and does not update the name's address, until an
+// administrator opens it. The reason is that the old server may still be in use.
 func Restore(dataDir string, exported json.RawMessage) error {
 	var old settings
 	if err := json.Unmarshal(exported, &old); err != nil {
@@ -33,6 +33,8 @@ func Restore(dataDir string, exported json.RawMessage) error {
 		return nil
 	}
 	next := settings{Account: old.Account}
+	// An empty Access means that the node was never opened. If the old server was, the router may
+	// still forward its port, and accessClosed makes Shield refuse those clients.
 	if old.Access != "" {
 		next.Access = accessClosed
 	}

@@ -15,9 +15,9 @@ import (
 // localPaths are never served through the router.
 var localPaths = []string{"/metrics", carrier.Path, "/welcome", "/setup", "/api/v1/shoal/appliance/claim"}
 
-// Shield makes a new HTTPS listener refuse clients on the Internet if the node has ever been
-// opened, because the router may still forward the port. That protects a node that is starting or
-// in recovery. A running Service removes the filter if the node is open.
+// Shield makes a new HTTPS listener refuse clients on the Internet if the node has ever been opened
+// to the Internet, because the router may still forward the port. That protects a node that is
+// starting or in recovery. A running Service removes the filter if the node is open.
 func Shield(cfg *config.Config, https *listen.TCP) {
 	stored, _ := readSettings(cfg.Data) // after an error, these are the settings of a closed node
 	wasOpened := stored.Access != ""
@@ -28,7 +28,8 @@ func Shield(cfg *config.Config, https *listen.TCP) {
 }
 
 // Guard refuses requests for localPaths that may have come through the router, which forwards only
-// HTTPS. It checks the source too, because the client chooses the name.
+// HTTPS. The TLS server name does not prove that a request is local, because the client chooses it.
+// So Guard also checks the client's address.
 func (s *Service) Guard(next http.Handler) http.Handler {
 	return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		mayBeForwarded := r.TLS != nil && s.access() != "" // access is "" unless the node was ever opened
@@ -40,6 +41,8 @@ func (s *Service) Guard(next http.Handler) http.Handler {
 	})
 }
 
+// isDirect reports whether a request has certainly not come through the router: it does not use the
+// public name, and its client is on one of the node's own subnets.
 func (s *Service) isDirect(r *http.Request) bool {
 	return !s.usesPublicName(r) && isNeighbor(api.RemoteAddr(r))
 }

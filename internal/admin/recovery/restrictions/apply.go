@@ -17,8 +17,9 @@ func (t Target) Apply(ctx context.Context, list []Restriction) error {
 		return err
 	}
 	if len(list) == 0 || list[0].Fingerprint != key.Fingerprint() {
-		// The first line names the list's site. Ignore the list of another site that has used this
-		// disk: it has the same recordings as private recovered videos, and would restrict them here.
+		// The first line names the list's site. Ignore a list that another site has left on this
+		// disk. That site may have recovered this site's recordings as private videos, and its list
+		// would then restrict them here.
 		return nil
 	}
 	content := withdrawals.Lines{}

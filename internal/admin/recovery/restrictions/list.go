@@ -16,12 +16,12 @@ import (
 // Checksum returns a value that changes with the list.
 func (t Target) Checksum(ctx context.Context) (uint64, error) {
 	hash := crc64.New(crc64.MakeTable(crc64.ECMA))
-	err := t.writeLines(ctx, hash, nil, nil)
+	err := t.writeLines(ctx, hash, nil, nil) // without previous lists
 	return hash.Sum64(), err
 }
 
-// Write writes the list that follows the node's previous ones. The state keeps no trace of most
-// revocations and withdrawals, so they are found by comparison.
+// Write writes a new list of restrictions. The state keeps no trace of most revocations and
+// withdrawals, so Write finds them by comparing the state with the node's previous lists.
 func (t Target) Write(ctx context.Context, w io.Writer, previous ...[]byte) error {
 	content := withdrawals.Lines{}
 	var fingerprints []string
