@@ -28,7 +28,8 @@ func (n *sockets) configureTransport(o *transport.Options) {
 	o.BulkServices = []string{replica.Service, uploads.Service, forward.Service, edge.Service, rollout.PeerService}
 }
 
-// carrierHandler accepts the TCP connections of nodes and relays, unless the cluster port is off.
+// carrierHandler accepts the TCP connections that other nodes and relays make through the web ports
+// (see package carrier). A standalone node answers 404.
 func (n *database) carrierHandler() http.Handler {
 	if n.agent.Standalone() {
 		return http.NotFoundHandler()
@@ -63,7 +64,8 @@ func (n *database) serveCarrierEarly(ctx context.Context) (stop func(), err erro
 func classifyReplays(h http.Handler) http.Handler {
 	return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		if strings.HasPrefix(r.URL.Path, "/static/") || strings.HasPrefix(r.URL.Path, "/download/") {
-			// Classify fails while replays are held back, as they are on the spare Internet line.
+			// Classify fails while the node uses its spare Internet line. That line may be metered,
+			// so replays are not sent over it.
 			if err := uplink.Classify(forward.Conn(r), uplink.Replay); err != nil {
 				w.Header().Set("Retry-After", "60")
 				http.Error(w, "This recording has not been uploaded to the server yet.", http.StatusServiceUnavailable)

@@ -25,7 +25,7 @@ func (n *outputs) attachCDN() (servers func(*http.Request) []string) {
 			all = append(all, url)
 		}
 		trusted := n.internet.TrustedOrigin()
-		if trusted != "" && r.TLS == nil { // a page tests this origin before it moves there
+		if trusted != "" && r.TLS == nil { // a page served over HTTP tests this HTTPS origin before it switches to it
 			all = append(all, trusted)
 		}
 		return all

@@ -60,8 +60,8 @@ func (n *features) attachChecks() {
 	n.serve(untilCanceled("checks", n.checks.Run))
 }
 
-// attachSpeechChecks adds the checks of the people who follow a stream's speech. They need the results of
-// its ingest node, which the alerts collect.
+// attachSpeechChecks adds the checks of a stream's interpreters and captioner. To know whether
+// anyone is speaking, they need the results of the stream's ingest node, which n.alerts collects.
 func (n *features) attachSpeechChecks() {
 	detector := speech.Detector{Results: n.alerts, Program: talks.Intervals{Store: n.talks, Library: n.library}}
 	n.checks.Add(languages.Interpreters{Store: n.languages.Store, Lives: n.lives, Speech: detector}.Check())

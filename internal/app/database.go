@@ -59,9 +59,9 @@ func openDatabase(ctx context.Context, s *sockets) (_ *database, err error) {
 		n.updateTrial = rollout.NewTrial(n.helper, n.log, n.metrics)
 		o.HoldVersions = n.updateTrial.Held
 	}
-	// A prepared join is about to replace this node's state with the cluster's. Leave a marker, so
-	// that the restrictions (withdrawn content and revoked access) that this node had stored are
-	// applied to the new state.
+	// A prepared join is about to replace this node's state with the cluster's. The cluster's state
+	// may lack restrictions (withdrawn content and revoked access) that this node has stored.
+	// MarkBehind leaves a marker, so that they are applied to the new state.
 	if staging := agent.PreparedJoin(n.cfg.Data); staging != "" {
 		if err := recovery.MarkBehind(staging, recovery.Position{Joined: true}); err != nil {
 			return nil, fmt.Errorf("record the join: %w", err)
@@ -130,7 +130,7 @@ func openDatabase(ctx context.Context, s *sockets) (_ *database, err error) {
 	// the last change to the replicated state. In a cluster of several nodes, this node's stored
 	// state may be empty or stale, so the cluster's time is used instead.
 	earliest := db.LastChangeAtOpen()
-	if len(db.Servers()) > 1 { // the stored state may be empty or stale
+	if len(db.Servers()) > 1 {
 		earliest = db.Now()
 	}
 	// The leader corrects the dates, so the watcher works on committed state.

@@ -29,14 +29,15 @@ func (n *streams) newDelays(ctx context.Context, languageStore *languages.Store)
 	})
 }
 
-// attachDelay serves and watches the setting.
+// attachDelay serves the routes of the safety delay's setting, and runs the delays.
 func (n *streams) attachDelay() {
 	n.mount(delay.Routes(n.lives))
 	n.serve(task("safety delays", n.delays.Run))
 }
 
-// pathways lists the nodes to which HLS content steering may send a player. It leaves out those
-// whose viewers a safety delay may put ahead of or behind this node's.
+// pathways lists the nodes to which HLS content steering may send a player. With a safety delay,
+// another node may play a stream earlier or later than this node. Players must not move to such a
+// node, so it is left out.
 func (n *streams) pathways() []hls.Pathway {
 	all := lookup.Pathways(n.statusBoard, n.cfg.PublicURL)()
 	return slices.DeleteFunc(all, func(p hls.Pathway) bool { return n.delays.Separates(p.Node) })

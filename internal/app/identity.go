@@ -41,8 +41,8 @@ func newIdentity(ctx context.Context, db *database) (_ *identity, err error) {
 // the instance.
 func (n *identity) inheritDomain(ctx context.Context) error {
 	host, unconfirmed, err := n.follows.Domain(ctx)
-	// Several reports whether the cluster has other nodes.
-	// A restored domain is unconfirmed, because it may belong to an instance that still runs.
+	// A domain is unconfirmed if it comes from a restored backup. The node is in a cluster if it
+	// has joined one, or if other nodes have joined it (Several).
 	inherits := !n.hasOwnDomain && host != "" && !unconfirmed && (n.agent.Joined() || n.agent.Several())
 	if inherits || n.cfg.IsLegacyDomain(host) {
 		n.cfg.PublicURL = "https://" + host

@@ -81,7 +81,8 @@ func (l *laterParts) isRewinding(sessionID string) bool {
 
 // playsDelayed implements library.Library.Delays.
 func (l *laterParts) playsDelayed(id media.LiveID) bool {
-	// A standalone node has no relay, and so plays nothing with a safety delay.
+	// l.relay pulls streams from other nodes. It is nil on a standalone node, which plays nothing
+	// with a safety delay.
 	return l.relay.Get() != nil && l.delays.Get().PlaysHere(id)
 }
 

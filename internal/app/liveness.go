@@ -13,6 +13,7 @@ import (
 // connection, so a node at its connection limit also passes.
 func (n *Node) CheckLiveness(ctx context.Context) error {
 	status := n.cluster.Status()
+	// An empty read shows whether the database responds.
 	if status.Err == nil && !status.DiskFull {
 		status.Err = n.cluster.Read(ctx, func(state.Querier) error { return nil })
 	}
@@ -21,7 +22,7 @@ func (n *Node) CheckLiveness(ctx context.Context) error {
 		return nil // streams survive a failed database, so the restart waits for their end
 	}
 	if startup.IsReadOnly(n.cfg.Data) {
-		return nil // encoders are accepted now, but not after a restart
+		return nil // the running node still accepts encoders, but could not start again on this disk
 	}
 	return status.Err
 }

@@ -9,8 +9,9 @@ import (
 	"shoal/internal/config"
 )
 
-// awaitWritable serves a page that names the fault for as long as the data directory is read-only. A
-// node cannot start there, because its database may lack withdrawals that only the log holds.
+// awaitWritable serves a page that names the fault for as long as the data directory is read-only.
+// A node must not start there. Its database may lack the latest withdrawals of content, and
+// applying them from the Raft log needs a writable disk.
 func awaitWritable(ctx context.Context, cfg *config.Config, o Options) error {
 	if !startup.IsReadOnly(cfg.Data) {
 		return nil

@@ -8,8 +8,9 @@ import (
 	"shoal/internal/sys/damage"
 )
 
-// smallFiles lists the files that features write with damage.WriteFile. The cluster verifies its
-// own files.
+// smallFiles lists the files that features write with damage.WriteFile. Each has a second copy,
+// from which damage is repaired. A Permanent file is also restored if it is missing. The node
+// starts without an Expendable file if both copies are damaged. The cluster verifies its own files.
 var smallFiles = []damage.File{
 	{Name: "relay.json", Part: damage.Settings, Permanent: true},              // without it, a relay would be an unclaimed node
 	{Name: legacytalks.PostponedFile, Part: damage.Settings, Permanent: true}, // without it, an unrecorded talk could be published

@@ -31,7 +31,8 @@ func (n *streams) privacyOf(id media.LiveID) catalog.Privacy {
 	return v.Privacy
 }
 
-// breakMessage implements restream.Options.Break.
+// breakMessage returns the message of a stream's break, and whether the stream is on a break. It
+// implements restream.Options.Break.
 func (n *streams) breakMessage(ctx context.Context, id media.LiveID) (string, bool) {
 	// With a safety delay, go by the break that viewers currently see, and not by the source's
 	// state.

@@ -7,7 +7,9 @@ import (
 	"shoal/internal/network/spare"
 )
 
-// chooseLine keeps an appliance on a line that reaches its public server, until ctx ends.
+// chooseLine keeps an appliance on an Internet line (a network interface) that reaches its public
+// server, until ctx ends. A spare line, such as a phone, may be metered, so replays are not sent
+// over it.
 func (n *storage) chooseLine(ctx context.Context) {
 	spare.Run(ctx, spare.Options{
 		Servers: func() (addresses []string, connected bool) {
@@ -23,6 +25,7 @@ func (n *storage) chooseLine(ctx context.Context) {
 			n.spareLine.Store(on)
 			n.uplink.HoldReplays(on)
 		},
+		// Another line is in use now, so the existing connections have the wrong source address.
 		OnMoved: func() {
 			for _, m := range n.venue.PublicServers() {
 				n.agent.Transport().Reconnect(m.ID)

@@ -13,7 +13,8 @@ import (
 // This file has the parts shared by Relay and Recovery, which run without the replicated state.
 
 // attachSupervision writes addresses.json and handles restarts. On an appliance, it also reports
-// the result of /readyz while an update is on trial.
+// the result of /readyz while an update is on trial, that is, while the update can still be rolled
+// back.
 func (n *core) attachSupervision() {
 	n.serve(untilCanceled("addresses", func(ctx context.Context) error {
 		if err := listen.WriteAddresses(n.cfg.Data, n.addrs.All()); err != nil {

@@ -41,7 +41,8 @@ func (n *outputs) attachStreamMonitor(deadAir *deadair.Monitor) *streammon.Monit
 	return monitor
 }
 
-// monitoredStore lets the REST API mark partial replays.
+// monitoredStore lets the REST API ask whether a replay is partial; see
+// streammon.Monitor.IsPartial.
 type monitoredStore struct {
 	clusterStore
 	monitor *streammon.Monitor
@@ -51,7 +52,8 @@ func (s monitoredStore) IsPartial(ctx context.Context, v *catalog.Video) bool {
 	return s.monitor.IsPartial(ctx, v)
 }
 
-// monitoredBoard adds what a shutdown would leave unsent to a board's status.
+// monitoredBoard adds a number to a board's status: the broadcasts that the board has not finished
+// sending to its public server.
 type monitoredBoard struct {
 	machine.Machine
 	monitor *streammon.Monitor

@@ -18,6 +18,7 @@ const certificatesCheck = "certificates"
 // setUpTLS loads certificates from files or the instance's own certificate authority, and adds
 // those from ACME.
 func (n *identity) setUpTLS(ctx context.Context) (err error) {
+	// own configures the certificates that do not come from ACME.
 	own := n.cfg.TLS
 	if own.ACME && n.cfg.HTTPS != "" {
 		n.acme, err = n.newACMEManager(acme.Config{Hosts: own.Hosts, HTTPPort: int(n.port("http")), HTTPSPort: int(n.port("https"))})
@@ -51,7 +52,8 @@ func (n *identity) loadCertificates(own listen.TLSConfig) (*tls.Config, error) {
 	return n.internet.TLSConfig(ownTLS), nil
 }
 
-// startHTTPS lets httpsActor serve the open HTTPS socket.
+// startHTTPS sends the certificates to httpsActor, which waits for them and then serves HTTPS. The
+// HTTPS socket must be open.
 func (n *identity) startHTTPS(ctx context.Context, certificates *tls.Config) {
 	n.internet.LoadCertificates(ctx)
 	n.httpsReady <- certificates

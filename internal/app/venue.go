@@ -38,7 +38,8 @@ func (w queuedWrites) Propose(ctx context.Context, c state.Command) (any, error)
 	return w.queue.Propose(ctx, c)
 }
 
-// Index also grows with the queue, so that feeds drop a video that was withdrawn without quorum.
+// Index returns a version of the state that also grows with each queued change. Cached feeds are
+// thus rebuilt, and drop a video that was withdrawn without quorum.
 func (w queuedWrites) Index() uint64 { return w.queue.Index() }
 
 func (w queuedWrites) NotifyChanges(ctx context.Context, c chan<- struct{}) bool {

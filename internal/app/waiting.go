@@ -25,7 +25,8 @@ func (n *database) awaitRepair(ctx context.Context) error {
 		return err
 	}
 	g := group{log: n.log}
-	// The node's real server registers the same metrics later.
+	// This server gets a registry of its own, because the node's real server registers the same
+	// metrics later.
 	server := httpd.New(httpd.Options{
 		Handler: handler,
 		Log:     n.log,
@@ -55,8 +56,8 @@ func (n *database) awaitRepair(ctx context.Context) error {
 		name: "control socket",
 		run:  func() error { return cli.Serve(socket) },
 		stop: func(ctx context.Context) error {
-			// Also shut the HTTP server down here, because that must precede the borrowed
-			// listeners' stop.
+			// The HTTP server must shut down before its borrowed listeners close. Actors stop in
+			// reverse order, so this actor stops before them, and does that too.
 			return errors.Join(server.Shutdown(ctx), cli.Close(ctx, n.cfg.Data))
 		},
 	})
@@ -77,7 +78,8 @@ func (n *database) awaitRepair(ctx context.Context) error {
 }
 
 // borrowListener returns an actor that passes a listener's connections to serve, and leaves the
-// listener open for the node's real server. The caller must shut the server down first.
+// listener open for the node's real server. The caller must shut down the server behind serve
+// before this actor stops.
 func borrowListener(name string, l *listen.TCP, serve func(net.Listener) error) actor {
 	borrowed := startup.Borrow(l)
 	return actor{
