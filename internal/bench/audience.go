@@ -14,7 +14,7 @@ import (
 )
 
 // observation holds the viewers' statistics, the resource usage of the server and of the load
-// generator, and the latencies of frames and of simulated players.
+// generator (this process), and the latencies of frames and of simulated players.
 type observation struct {
 	counts        *viewer.Counters
 	server        proc.Usage
@@ -43,7 +43,7 @@ func (o *observation) note() string {
 const (
 	joinRate      = 200             // viewers joining per second
 	warmupDelay   = 3 * time.Second // delay from the last join until the measurement
-	timingViewers = 50              // approximate number of viewers that read timestamp marks
+	timingViewers = 50              // about this many viewers read the send times in the frames
 )
 
 // measureViewers runs viewers of a stream and measures them for the duration of the -window flag.

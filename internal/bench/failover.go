@@ -26,6 +26,7 @@ func (b *bench) failover(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
+	// The cluster has three nodes: the first, and one for each role.
 	s := clusterSpec{streamCount: ingestKills, roles: []string{"media", "media"}}
 	return b.withCluster(ctx, s, func(c *testCluster) error {
 		clients, err := c.clients(ctx)

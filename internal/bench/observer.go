@@ -8,7 +8,8 @@ import (
 	"shoal/internal/simulate/stamp"
 )
 
-// partObserver records when one viewer received each part, using the frames' timestamp marks.
+// partObserver records when one viewer received each part, a short piece of an LL-HLS stream.
+// The publisher embeds a mark with the send time in each frame, which identifies the part.
 type partObserver struct {
 	mu           sync.Mutex
 	arrivals     map[time.Time]time.Time // arrival of each part, by its first frame's send time

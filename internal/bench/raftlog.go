@@ -12,10 +12,10 @@ import (
 
 const day = 24 * time.Hour
 
-// maxReservationGap is the longest interval between two Raft log entries in which a running stream
-// reserves segment numbers. Package cluster/session reserves numbers for 512 segments of 2 s, and
-// reserves again when 64 are left. A measurement shorter than this interval may see no such entry,
-// so perDay adds their cost.
+// A running stream reserves its segment numbers in advance, with one Raft log entry each time.
+// Package cluster/session reserves numbers for 512 segments of 2 s, and reserves again when 64 are
+// left. maxReservationGap is the resulting interval between two such entries. A shorter measurement
+// may see none of them, so perDay adds their cost.
 const maxReservationGap = (512 - 64) * 2 * time.Second
 
 // stateWrites measures a stream's writes to the Raft log and the replicated state. It measures a
