@@ -18,7 +18,8 @@ const (
 	MaxCaptionBytes = 2 << 20
 	// maxCaptions limits the caption languages per video.
 	maxCaptions = 30
-	// maxCaptionBytes limits the total size of an account's captions. It is enough for 500 hours.
+	// maxCaptionBytes limits all of an account's captions together, whereas MaxCaptionBytes limits
+	// one file. It is enough for 500 hours.
 	maxCaptionBytes = 16 << 20
 )
 

@@ -7,10 +7,12 @@ import (
 	"shoal/cluster/state"
 )
 
-// withDoubts narrows a Cutoff for a stream's talks that are "in doubt": they resemble a talk whose
-// speaker has refused a recording, and nobody has decided yet whether they are that talk (see
-// talks.Doubt). Such a talk is recorded, but its stream gets no thumbnail, and it cannot be rewound.
-// Only the open session matters for that, because an ended one has a private replay.
+// withDoubts restricts c, the Cutoff that says which of a stream's media may be served, if the
+// stream has talks "in doubt". A talk is in doubt if it resembles a talk whose speaker has refused
+// a recording, and nobody has decided yet whether the two are the same (see talks.Doubt).
+//
+// A talk in doubt is recorded, but its stream gets no thumbnail, and viewers cannot rewind it. Only
+// the open session needs that limit on rewinding, because an ended session has a private replay.
 func withDoubts(ctx context.Context, q state.Querier, stream int64, c Cutoff) (Cutoff, error) {
 	migrated, err := state.HasTable(ctx, q, "talk_doubt")
 	if err != nil {
@@ -19,8 +21,10 @@ func withDoubts(ctx context.Context, q state.Querier, stream int64, c Cutoff) (C
 	if !migrated {
 		return c, nil
 	}
-	// isPlanned: the program has a talk in doubt. isRecording: the open session contains one. The inner
-	// query lists that session's talks, which are the one that it began with, and later ones.
+	// isPlanned means that the stream's program has a talk in doubt, and isRecording that the open
+	// session (end_at = 0) contains one. The inner query lists that session's talks. The table
+	// talk_mark has a numbered row for each start or end of a talk, and t.mark is the number that
+	// was current when the session began.
 	var isPlanned, isRecording bool
 	row := q.QueryRowContext(ctx, `SELECT count(*) > 0, coalesce(max(d.talk IN (
 			SELECT m.talk FROM session s CROSS JOIN talk_session t ON t.session = s.uuid

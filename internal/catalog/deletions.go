@@ -6,10 +6,12 @@ import (
 	"shoal/cluster/state"
 )
 
-// deletionTables records why a video is gone. deleted_video lists the local videos that a person
-// has deleted (privacy 9 is remote), and freed_recording lists the replays that were deleted only
-// to free space. spared_session keeps the deletion of a stream from erasing broadcasts that still
-// await their replay. Like those of deleted_recording, the rows never expire.
+// deletionTables records why a video is gone. Its rows never expire.
+//   - deleted_video lists the local videos that a person has deleted (privacy 9 is a remote video).
+//   - freed_recording lists the replays that were deleted only to free space.
+//   - spared_session lists the sessions that had no replay yet when their stream was deleted.
+//     Deleting a session normally adds it to deleted_recording, so that its media is erased. The
+//     trigger session_deleted skips the spared ones.
 const deletionTables = `
 CREATE TABLE deleted_video (uuid TEXT PRIMARY KEY) STRICT, WITHOUT ROWID;
 CREATE TRIGGER video_deleted AFTER DELETE ON video WHEN OLD.privacy <> 9 BEGIN
@@ -50,7 +52,8 @@ func RegisterDeletions(reg *state.Registry) {
 }
 
 // DeletionTables returns SQL for a WITH clause that defines the tables deleted_video and
-// freed_recording. They are empty until every node has them.
+// freed_recording. The real tables exist only once every node is upgraded. Until then, the clause
+// defines empty ones, so that the same query works in both cases.
 func DeletionTables(ctx context.Context, q state.Querier) (string, error) {
 	exists, err := state.HasTable(ctx, q, "deleted_video")
 	if exists {
@@ -60,7 +63,8 @@ func DeletionTables(ctx context.Context, q state.Querier) (string, error) {
 	return `deleted_video (uuid) AS (SELECT '' WHERE 0), freed_recording (session, video) AS (SELECT '', '' WHERE 0)`, err
 }
 
-// dropRecordingV2 is like dropRecording, and records that nobody has withdrawn the replay.
+// dropRecordingV2 deletes a replay to free space, like dropRecording. It also lists the replay in
+// freed_recording, so that the deletion is not mistaken for a person's decision.
 type dropRecordingV2 struct{ dropRecording }
 
 func (dropRecordingV2) Kind() string { return "catalog.recording.drop/2" }

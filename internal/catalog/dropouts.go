@@ -10,8 +10,8 @@ import (
 // A dropout is a time during a radio station's live show in which the presenter's source is missing, so
 // that the station's fallback music plays instead. That music is recorded apart from the show.
 
-// dropoutTable links the replay of a show's dropouts to the show's session. That replay has no session
-// of its own, because the show's was open at the time.
+// dropoutTable links the replay of that music to the show's session. The replay has no session row
+// of its own, because the show's session was still open while the music played.
 const dropoutTable = `
 CREATE TABLE dropout_replay (
 	video_id INTEGER PRIMARY KEY REFERENCES video ON DELETE CASCADE,
@@ -25,7 +25,8 @@ func RegisterDropouts(reg *state.Registry) {
 	reg.AddSince(state.CommandSet070, saveDropouts{})
 }
 
-// DropoutTable returns SQL for a WITH clause that defines the table dropout_replay. It is empty until every node has it.
+// DropoutTable returns SQL for a WITH clause that defines the table dropout_replay. The real table
+// exists only once every node is upgraded. Until then, the clause defines an empty one.
 func DropoutTable(ctx context.Context, q state.Querier) (string, error) {
 	exists, err := state.HasTable(ctx, q, "dropout_replay")
 	if exists {
@@ -34,18 +35,18 @@ func DropoutTable(ctx context.Context, q state.Querier) (string, error) {
 	return `dropout_replay (video_id, session_id) AS (SELECT 0, 0 WHERE 0)`, err
 }
 
-// SaveDropouts creates a private replay of the fallback that filled the dropouts in a show's session. It returns nil
-// if the recording has a video or was deleted, ErrNotFound for an unknown show, and state.ErrNotYet during a rolling
-// upgrade.
+// SaveDropouts creates a private replay from r, the recording of the fallback music. show is the
+// UUID of the show's session. It returns a nil video if r already has a video or was deleted. The
+// error is ErrNotFound for an unknown show, and state.ErrNotYet during a rolling upgrade.
 func (c *Catalog) SaveDropouts(ctx context.Context, show string, r Recording) (*Video, error) {
 	cmd := saveDropouts{Show: show, Session: r.Session, Video: newUUID(), Recording: r.data()}
 	return state.Do[*Video](ctx, state.TableProposer(c.proposer, c.reader, "dropout_replay"), cmd)
 }
 
 type saveDropouts struct {
-	Show      string        `json:"show"`
-	Session   string        `json:"session"`
-	Video     string        `json:"video"` // UUID for the replay
+	Show      string        `json:"show"`    // UUID of the show's session
+	Session   string        `json:"session"` // UUID under which the music is stored
+	Video     string        `json:"video"`   // UUID for the replay
 	Recording recordingData `json:"recording"`
 }
 

@@ -8,15 +8,24 @@ import (
 )
 
 // The Declare methods describe each Raft command to package effect. Subject is the kind of thing
-// that the command changes. Withdraws says whether it takes content or access away. A command that
-// is declared with effect.Online needs quorum. One with an Offline field can wait in the queue of a
-// node that has no quorum.
+// that the command changes. Withdraws says whether the command is a withdrawal, which takes content
+// or access away from someone. FreesSpace marks a command that erases data only to make room, which
+// is no withdrawal.
 //
-// In Offline, Target names the video, and Label names the change to users if the cluster later
-// refuses it. An Unguarded command cannot widen an audience, so it applies whatever the cluster has
-// changed. An Automatic one is also proposed without a user. A Bulky one is refused first when the
-// queue fills up. Since040 allows queuing while nodes still run Shoal 0.4.0. HasDeadline marks a
-// command that must follow the end of a broadcast within some time.
+// A command that is declared with effect.Online needs quorum. A command with an Offline field can
+// also wait in the queue of a node without quorum. When quorum returns, the cluster applies the
+// queued command, or refuses it if it conflicts with a change made meanwhile. Offline's fields are:
+//   - Target: the video that the command changes.
+//   - Creates: that video does not exist before the command.
+//   - Label: what users see as the name of the change if the cluster refuses it.
+//   - ReplayName: the title of the replay that the command creates.
+//   - Find: a function that decides whether one particular command is a withdrawal.
+//   - Unguarded: the command cannot widen an audience, so a change that the cluster has meanwhile
+//     made to its user or its stream is no conflict.
+//   - Automatic: a node also proposes the command by itself, without a user.
+//   - Bulky: the command is large, and is the first to be refused when the queue fills up.
+//   - Since040: the command may be queued even while some nodes still run Shoal 0.4.0.
+//   - HasDeadline: the command is valid only for a limited time after a broadcast has ended.
 
 func (c *dropCaption) Declare() effect.Declaration {
 	return effect.Declaration{Subject: effect.Video, Withdraws: effect.Always, Offline: &effect.Offline{
@@ -66,6 +75,8 @@ func (c *updateLiveV2) Declare() effect.Declaration { return c.Update.Declare() 
 
 func (c *updateLiveV3) Declare() effect.Declaration {
 	d := c.Update.Declare()
+	// This version is used only for an update that turns on a rehearsal. A rehearsal keeps the
+	// encoder's media private, so every such update is a withdrawal.
 	d.Withdraws = effect.Always
 	return d
 }
@@ -128,21 +139,27 @@ func (c *updateVideoV3) Declare() effect.Declaration {
 
 func (c *updateVideoV4) Declare() effect.Declaration {
 	d := c.updateVideo.Declare()
+	// updateVideoV4 has its own findWithdrawal too (see video_edit.go).
 	d.Offline.Find = c.findWithdrawal
 	return d
 }
 
-// findWithdrawal handles a command that does nothing but make a video private. That is a
-// withdrawal, or the repeat of one if the video is already private. For other updates, the offline
-// queue notices a narrower audience by itself.
+// findWithdrawal recognizes an update that does nothing but make a video private. It returns
+// Withdrawn, or AlreadyWithdrawn if the video is private already. A full queue confirms such a
+// repeat to the user without storing it, instead of refusing it.
+//
+// For any other update it returns NothingWithdrawn, which is not final: package offline also
+// compares the video's audience before and after each command (addition.readAfter), and counts a
+// narrower audience as a withdrawal. That comparison cannot recognize a repeat, because a repeat
+// leaves the audience unchanged.
 func (c *updateVideo) findWithdrawal(q state.Querier) (effect.Finding, error) {
-	isPrivate := c.Privacy != nil && *c.Privacy == Private
+	makesPrivate := c.Privacy != nil && *c.Privacy == Private
 	changesOnlyAudience := *c == (updateVideo{UUID: c.UUID, Privacy: c.Privacy, Passwords: c.Passwords})
-	if !isPrivate || !changesOnlyAudience {
+	if !makesPrivate || !changesOnlyAudience {
 		return effect.NothingWithdrawn, nil
 	}
-	a, err := ReadAudience(context.Background(), q, c.UUID, "")
-	if a.Privacy == Private {
+	current, err := ReadAudience(context.Background(), q, c.UUID, "")
+	if current.Privacy == Private {
 		return effect.AlreadyWithdrawn, err
 	}
 	return effect.Withdrawn, err
@@ -275,6 +292,7 @@ func (*deleteUser) Declare() effect.Declaration { return effect.Online(effect.Ac
 func (*updateUser) Declare() effect.Declaration {
 	return effect.Online(effect.Account, effect.Sometimes)
 }
+
 func (*addViews) Declare() effect.Declaration { return effect.Online(effect.Log, effect.Never) }
 
 func (c *markAudience) Declare() effect.Declaration {

@@ -25,12 +25,15 @@ func (l *lister) applySchedule(extra *conditions) error {
 	}
 	nextStartExpr, err := l.nextStart()
 	if l.filter.OnlyScheduled {
-		// Read the video's state from its class (see tables), because the class is in the indexes.
-		// SQLite then does not have to read the rows of videos that are not waiting.
+		// Keep a waiting stream only if it has a next start. The indexed column class packs several
+		// fields (see tables in schema.go), and class % 256 / 4 is the video's state. Using it
+		// saves SQLite from reading the rows of videos that are not waiting.
 		extra.where += fmt.Sprintf(` AND (v.class %% 256 / 4 <> %d OR %s IS NOT NULL)`, WaitingForLive, nextStartExpr)
 	}
 	if l.filter.ByNextStart {
 		extra.where += ` AND v.is_live`
+		// The direction follows the whole expression, so it applies only to v.id: the earliest start
+		// comes first, and ties are ordered from newest to oldest.
 		l.sort, l.direction = videoSort{column: nextStartExpr + ` NULLS LAST, v.id`}, " DESC"
 	}
 	return err

@@ -8,8 +8,9 @@ import (
 	"shoal/cluster/state"
 )
 
-// formerOwnersTable keeps the accounts and channels that a change log entry has named before. Their
-// followers may still have the video or playlist.
+// formerOwnersTable remembers the earlier owners of a video or playlist that has moved to another
+// channel or account, because their followers may still have it. The table news is the change log
+// from which remote instances are notified (see News). Its column "video" is an entry's key.
 const formerOwnersTable = `
 CREATE TABLE news_former (
 	video TEXT NOT NULL REFERENCES news (video) ON DELETE CASCADE,
@@ -45,13 +46,13 @@ func formerOwnersColumns(ctx context.Context, q state.Querier) (string, error) {
 	return `(SELECT coalesce(group_concat(f.account, ' '), '')` + rows + `, (SELECT coalesce(group_concat(f.channel, ' '), '')` + rows, nil
 }
 
-// Accounts returns n.Account, followed by the other accounts that have published the subject.
+// Accounts returns n.Account, followed by the accounts that owned the entry's item before.
 func (n *News) Accounts() []string { return withFormer(n.Account, n.formerAccounts) }
 
-// Channels returns n.Channel, followed by the other channels that have published the subject.
+// Channels returns n.Channel, followed by the channels that owned the entry's item before.
 func (n *News) Channels() []string { return withFormer(n.Channel, n.formerChannels) }
 
-// Owners returns the channels and accounts whose followers may have the subject.
+// Owners returns the channels and accounts whose followers may have the entry's item.
 func (n *News) Owners() []string { return append(n.Channels(), n.Accounts()...) }
 
 func withFormer(current, former string) []string {

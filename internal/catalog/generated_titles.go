@@ -13,7 +13,8 @@ import (
 
 // A permanent stream's replay needs a title that tells it from the stream's other replays, also in
 // feeds, in downloads and on other instances. Shoal generates one that ends with the session's start
-// or, if the clock may be wrong, with its number. Pages show such a date in the reader's own way.
+// or, if the clock may be wrong, with its number. DatedTitle splits the date off again, so that
+// pages can format it for the reader.
 
 // RegisterGeneratedTitles adds the table of the replays that still have their generated title.
 func RegisterGeneratedTitles(reg *state.Registry) {

@@ -7,11 +7,11 @@ import (
 	"shoal/cluster/state"
 )
 
-// A SessionStep is a command that begins, rolls over or ends a session. A node that is cut off can
-// apply it to its own view of the state, and commit it days later with ApplyLate. The cluster may
-// have given up on the session by then.
+// A SessionStep is a command that begins or ends a session, or does both (a rollover). A node that
+// is cut off can apply it to its own view of the state, and commit it days later with ApplyLate. By
+// then, the cluster may have ended the session itself, without that node's media.
 //
-// ApplyLate is a step of a Raft command, so what these methods do must not change.
+// A released Raft command calls ApplyLate, so what these methods do must not change.
 type SessionStep interface {
 	state.Command
 	// Sessions returns the UUIDs of the sessions that the command ends and begins. One may be empty.
@@ -61,9 +61,9 @@ func (e *endSession) prepareLate(tx *state.Tx, shift time.Duration) error {
 		return nil // the node has no media to add
 	}
 	switch status.State {
-	case RecordingSaved:
+	case RecordingSaved: // a replay exists, but may be too short
 		_, err = correctRecording{Session: e.UUID, Recording: *e.Recording}.Apply(tx)
-	case RecordingAwaited:
+	case RecordingAwaited: // the session was ended without media, so it has no replay yet
 		_, err = recoverRecording{Session: e.UUID, Recording: *e.Recording, Video: e.ReplayUUID, ReplayName: e.ReplayName}.Apply(tx)
 	}
 	return err
@@ -103,7 +103,8 @@ func (r *rollOver) prepareLate(tx *state.Tx, shift time.Duration) error {
 	return r.resumeBroadcast(tx, &session, restricted)
 }
 
-// resumeBroadcast begins the session that follows an ended one, and puts its stream back on the air.
+// resumeBroadcast begins the session that follows an ended one, and puts its stream back on the
+// air. If withholdReplay is set, the new session's replay will be private.
 func (r *rollOver) resumeBroadcast(tx *state.Tx, ended *Session, withholdReplay bool) error {
 	stream, err := liveByUUID(tx, ended.Video)
 	if err != nil {
@@ -137,14 +138,14 @@ func (r *rollOver) overlapsRestrictedReplay(tx *state.Tx) (bool, error) {
 		r.End.UUID, r.End.Recording.Duration)
 }
 
-// DiscardSessionTx is a step of a Raft command. It records that the media of a session that the
-// catalog never knew is to be deleted.
+// DiscardSessionTx runs within a Raft command. It records that a session's media is to be deleted,
+// unless a video uses that media. It is meant for a session that the catalog never knew.
 func DiscardSessionTx(tx *state.Tx, session string) error {
 	_, err := tx.Exec(`INSERT OR IGNORE INTO deleted_recording SELECT ?1 WHERE ?1 NOT IN (SELECT session FROM recording)`, session)
 	return err
 }
 
-// UntrackSessionTx is a step of a Raft command. It records that the catalog has missed a session's
+// UntrackSessionTx runs within a Raft command. It records that the catalog has missed a session's
 // rollover. The media that follows the session is then recovered as a separate video, instead of
 // being treated as part of this session.
 func UntrackSessionTx(tx *state.Tx, session string) error {
@@ -152,7 +153,7 @@ func UntrackSessionTx(tx *state.Tx, session string) error {
 	return err
 }
 
-// EndWithoutMediaTx is a step of a Raft command. It reports whether a session's stream is permanent
+// EndWithoutMediaTx runs within a Raft command. It reports whether a session's stream is permanent
 // and, only in that case, ends the session without a recording. The node that has the media then
 // creates the replay, and continues the broadcast in a new session.
 func EndWithoutMediaTx(tx *state.Tx, session string) (permanent bool, err error) {

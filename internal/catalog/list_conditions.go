@@ -6,7 +6,9 @@ import (
 	"shoal/cluster/state"
 )
 
-// conditions holds the search and filter conditions that a video's class cannot express.
+// conditions holds the search and filter conditions of a video list, except those on a video's
+// class. The class is an indexed column that packs the privacy, the state, and whether the video is
+// live or sensitive (see tables in schema.go).
 type conditions struct {
 	// from is the start of the FROM clause: a subquery, named "found", that SQLite uses as the
 	// outer loop of the join. Without it, SQLite would scan all videos and test each video against

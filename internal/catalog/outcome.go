@@ -139,13 +139,15 @@ func (o Outcome) applyWith(tx *state.Tx, cmd state.Command, end endSession) (any
 	return replay, err
 }
 
-// correctReason handles a second end of a session, at the given Unix milliseconds. A node that ends
-// the broadcast of an unreachable node can only guess the reason, so the later report replaces it.
-// Only the reasons that can be such a guess are replaced, and only by a definite one. It also
-// stores the overrun, which is how long the broadcast continued after its recorded end.
+// correctReason handles a second end of a session, at the given Unix milliseconds. When a
+// broadcast's node is unreachable, another node ends the session and can only guess the reason. o
+// is the outcome that is reported later.
+//
+// If the stored reason is one of the three that can be a guess, o.Reason replaces it, and the
+// overrun is stored too. The overrun is how long the broadcast continued after its recorded end.
 func (o Outcome) correctReason(tx *state.Tx, s *Session, at int64) error {
 	if o.Reason == EndUnknown || o.Reason == EndNodeUnreachable {
-		return nil
+		return nil // the later report knows no better
 	}
 	overrun := max(at-state.Millis(s.End), 0)
 	_, err := tx.Exec(`UPDATE session_outcome SET reason = ?, overrun = max(overrun, ?) WHERE session = ? AND reason IN (?, ?, ?)`,

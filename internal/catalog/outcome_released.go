@@ -12,9 +12,9 @@ const (
 	untrackedErrors = `('` + restoredSessionError + `', '` + promotedSessionError + `')`
 )
 
-// releasedOutcomes is a subquery that derives each session's Outcome from its text. The wording of
-// disk errors and rejections varies between releases, but only the former mention the recording or
-// the replay.
+// releasedOutcomes is a subquery that derives each session's Outcome from its text. The texts of
+// disk errors and of rejected encoders vary between releases. Only a disk error contains "record"
+// or "replay", so the last two cases tell them apart by those words.
 const releasedOutcomes = `(SELECT uuid AS session,
 	CASE error WHEN '` + restoredSessionError + `' THEN 'restore' ` +
 	`WHEN '` + promotedSessionError + `' THEN 'promotion' ELSE '' END AS reason,

@@ -63,8 +63,9 @@ func (cmd recoverRecording) Apply(tx *state.Tx) (any, error) {
 	if err != nil {
 		return nil, err
 	}
-	// List the video for the administrator (see RecoveredVideos), unless pending_replay has
-	// recorded which audience it was meant for.
+	// A row in pending_replay holds the audience that the session's replay was meant to have.
+	// Without such a row the audience is unknown, so list the video for the administrator (see
+	// RecoveredVideos).
 	v, err := videoOfRecording(ctx, tx, cmd.Session)
 	if err == nil {
 		_, err = tx.Exec(`INSERT INTO recovered_video SELECT ? WHERE ? NOT IN (SELECT session FROM pending_replay)`, v.ID, cmd.Session)

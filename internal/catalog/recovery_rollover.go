@@ -16,9 +16,12 @@ type recoverRollover struct {
 
 func (recoverRollover) Kind() string { return "catalog.rollover.recover/1" }
 
-// RecoverRollover records a rollover that the catalog has missed: the media of r.Session from the
-// given segment on belongs to the session next. It shortens the stored recording to r. Media moves
-// between the two videos, so nothing happens unless both are still private.
+// RecoverRollover records a rollover that the catalog has missed. In a rollover, one session of a
+// broadcast ends and the next begins. Here, the media of r.Session from the given segment on
+// belongs to the session next, so the stored recording is shortened to r.
+//
+// That moves media from one session's video to the other's, so nothing happens unless both videos
+// are still private.
 func (c *Catalog) RecoverRollover(ctx context.Context, r Recording, next string, segment uint64) error {
 	_, err := c.proposer.Propose(ctx, recoverRollover{
 		Session:   r.Session,
@@ -36,7 +39,9 @@ func (cmd recoverRollover) Apply(tx *state.Tx) (any, error) {
 	if cmd.Recording.Duration <= 0 {
 		return nil, nil
 	}
-	// Move the session's end to an earlier segment, provided that both videos are private.
+	// The table untracked_session lists the sessions whose real end the catalog has not seen. Store
+	// the session's end there, if it is unknown so far or is now earlier, and if both videos are
+	// private.
 	rows, err := tx.Exec(`UPDATE untracked_session SET end_segment = ?3 WHERE session = ?1 AND (end_segment IS NULL OR end_segment > ?3)
 		AND (SELECT count(*) FROM recording r JOIN video v ON v.id = r.video_id WHERE r.session IN (?1, ?2) AND v.privacy = ?4) = 2`,
 		cmd.Session, cmd.Next, int64(cmd.Segment), int64(Private))

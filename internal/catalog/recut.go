@@ -70,14 +70,14 @@ func CopyReplayTx(tx *state.Tx, replay Video, video string) (int64, error) {
 	return v.ID, writeTags(tx, &v)
 }
 
-// AddRecordingTx gives a video a recording that was copied from other recordings. first is the session
-// of the first of those. The copy gets its creation time, so that an edit does not postpone a limit on
-// the age of replays.
-func AddRecordingTx(tx *state.Tx, video int64, r Recording, first string) error {
+// AddRecordingTx gives a video the recording r, which was copied together from source recordings.
+// firstSource is the session of the first source. r inherits that source's creation time, so that
+// an edit does not postpone the deletion of old replays.
+func AddRecordingTx(tx *state.Tx, video int64, r Recording, firstSource string) error {
 	_, err := tx.Exec(`INSERT INTO recording
 		(session, video_id, account_id, position, made, duration, bytes, width, height, rate, has_video, has_audio)
 		SELECT ?, v.id, v.account_id, 0, r.made, ?, ?, ?, ?, ?, ?, ? FROM video v, recording r WHERE v.id = ? AND r.session = ?`,
-		r.Session, int64(r.Duration), r.Bytes, r.Width, r.Height, r.Rate, r.HasVideo, r.HasAudio, video, first)
+		r.Session, int64(r.Duration), r.Bytes, r.Width, r.Height, r.Rate, r.HasVideo, r.HasAudio, video, firstSource)
 	if err != nil {
 		return err
 	}
@@ -85,8 +85,8 @@ func AddRecordingTx(tx *state.Tx, video int64, r Recording, first string) error 
 	return err
 }
 
-// JoinReplayTx deletes a replay whose media has moved to another, which gets its views, its sessions
-// and its URL.
+// JoinReplayTx deletes the replay from, whose media has moved to the replay into. The latter takes
+// over the deleted replay's views, sessions and URL.
 func JoinReplayTx(tx *state.Tx, from, into *Video) error {
 	for _, statement := range []string{
 		`UPDATE video SET views = views + (SELECT views FROM video WHERE id = ?1) WHERE id = ?2`,
@@ -102,9 +102,9 @@ func JoinReplayTx(tx *state.Tx, from, into *Video) error {
 	return removeVideo(tx, from, "")
 }
 
-// JoinedInto returns the video into which a replay was joined, given that replay's UUID or short UUID.
-// Anyone who knows an unlisted video's UUID can watch it, so the result is ErrNotFound unless the video
-// is public, or is shared in the same way as the replay was.
+// JoinedInto returns the video into which a replay was joined, given that replay's UUID or short
+// UUID. An old link must not reveal a video to a new audience, so the video must be public, or have
+// the same privacy as the replay had and not be private. Otherwise the error is ErrNotFound.
 func (c *Catalog) JoinedInto(ctx context.Context, ref string) (Video, error) {
 	id, err := ParseShortUUID(ref)
 	if full, fullErr := uuid.Parse(ref); fullErr == nil {

@@ -13,8 +13,9 @@ const (
 	roomHorizon = 12 * time.Hour
 )
 
-// Rooms lists a channel's public and internal streams that are on the air or could start soon,
-// oldest first. Every viewer's status poll calls it, so its reads are cached.
+// Rooms lists a channel's rooms, oldest first. A room is a public or internal stream that is on the
+// air or could start soon (see RunsSoon). Every viewer's status poll calls Rooms, so its reads are
+// cached.
 func (c *Catalog) Rooms(ctx context.Context, channel string, now time.Time) (rooms []*Video, err error) {
 	index := c.reader.Index()
 	streams, ok := c.rooms.Get(index, channel)
@@ -40,7 +41,8 @@ func (c *Catalog) Rooms(ctx context.Context, channel string, now time.Time) (roo
 	return rooms, nil
 }
 
-// RunsSoon reports whether a stream is on the air, or is waiting and not scheduled for another day.
+// RunsSoon reports whether a stream is on the air or could start soon. A waiting stream could start
+// soon if it has no upcoming start time, or one that is less than roomHorizon away.
 func (c *Catalog) RunsSoon(ctx context.Context, v *Video, now time.Time) (bool, error) {
 	if v.State != WaitingForLive {
 		return v.State == Published, nil

@@ -23,7 +23,8 @@ func (e endEmptySession) Apply(tx *state.Tx) (any, error) {
 	if err != nil {
 		return replay, err
 	}
-	if !s.End.IsZero() {
+	alreadyEnded := !s.End.IsZero() // s was read before this command's changes
+	if alreadyEnded {
 		return replay, nil // a repeated command must not undo the end of a later broadcast
 	}
 	_, err = tx.Exec(`UPDATE video SET state = ? WHERE uuid = ? AND state = ?`, WaitingForLive, s.Video, LiveEnded)

@@ -8,15 +8,18 @@ import (
 	"shoal/cluster/state"
 )
 
-// After a restore, or the forced promotion of a node that lags, the catalog is older than the media on
-// the disks. Its open sessions are "untracked": they may have been restricted or rolled over without its
-// knowledge. They end with FaultUntracked, so their media is recovered as private, and nothing is merged
-// into it. They also get a fixed error text, because a node may have to be promoted in the middle of an
-// upgrade.
+// After a restore, or after a node that lags behind is forced to take over the cluster (a
+// promotion), the catalog is older than the media on the disks. The sessions that it still lists as
+// open are "untracked": the catalog may have missed a change of their audience, or a rollover, in
+// which one session of a broadcast ends and the next begins.
+//
+// This file ends such sessions with FaultUntracked. Their media is then recovered as private, and
+// later media is not merged into it. The sessions also get a fixed error text. In the middle of an
+// upgrade only that text is stored, and releasedOutcomes derives the fault from it.
 
-// EndRestoredSessions ends, as untracked, the broadcasts that were running when a restored backup was
-// made. They must not resume: the next rollover would take the UUID, and so the media, of a session
-// that this catalog has missed.
+// EndRestoredSessions ends, as untracked, the broadcasts that were running when a restored backup
+// was made. They must not resume. Their next rollover would reuse the UUID of a session that began
+// after the backup, and so take over that session's media.
 func (c *Catalog) EndRestoredSessions(ctx context.Context) error {
 	return c.eachOpenSession(ctx, func(s *Session) error {
 		_, err := c.EndSession(ctx, EndSession{
@@ -29,10 +32,12 @@ func (c *Catalog) EndRestoredSessions(ctx context.Context) error {
 	})
 }
 
-// EndPromotedSessions is like EndRestoredSessions, for the forced promotion of a node that may lag.
-// The event may still be running, so a one-time stream waits for its encoder again, unless its session
-// is among those that finished without quorum or the command set is older than 3. EndPromotedSessions
-// can be called again after an error.
+// EndPromotedSessions is like EndRestoredSessions, for a promotion. It can be called again after an
+// error.
+//
+// The event may still be running, so even a one-time stream waits for its encoder again. There are
+// two exceptions. One is a session in finished, which lists the sessions that have really ended
+// while there was no quorum. The other is a cluster too old for state.CommandSetEmptySessions.
 func (c *Catalog) EndPromotedSessions(ctx context.Context, now time.Time, finished []string) error {
 	return c.eachOpenSession(ctx, func(s *Session) error {
 		end := EndSession{
@@ -65,7 +70,9 @@ func (c *Catalog) eachOpenSession(ctx context.Context, visit func(*Session) erro
 	return err
 }
 
-// rehearseIfOnBreak is like RehearseAfterBreak, but needs only command set 6.
+// rehearseIfOnBreak puts a stream into rehearsal if its session is on a break. The break ends with
+// the session, and the rehearsal then keeps the media private until the owner presses Go live.
+// Unlike RehearseAfterBreak, it uses a command that older nodes know (command set 6).
 func (c *Catalog) rehearseIfOnBreak(ctx context.Context, s *Session) error {
 	onBreak, err := state.Get(ctx, state.TableReader(c.reader, "stream_config"), func(q state.Querier) (bool, error) {
 		return state.Value[bool](ctx, q, "the break", `SELECT EXISTS (SELECT 1`+breakOfSession+`)`, s.UUID)

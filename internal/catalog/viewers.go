@@ -37,9 +37,12 @@ func (v Viewers) Within(limit Viewers) Viewers {
 	return Viewers{Privacy: Private}
 }
 
-// ExceedsReplay reports whether stream v admits any viewer that one of its replays excludes. privacy is
-// the replay's, and accessChanged says that its Access has increased. A replay starts with its stream's
-// passwords, and is taken to have others after such a change.
+// ExceedsReplay reports whether stream v admits any viewer that one of its replays excludes.
+// privacy is the replay's. accessChanged says that the replay's privacy or passwords have changed
+// since it was created.
+//
+// The real passwords are not compared. A replay starts with its stream's passwords, so they count
+// as equal unless accessChanged is set.
 func (v *Video) ExceedsReplay(privacy Privacy, accessChanged bool) bool {
 	replay := Viewers{Privacy: privacy}
 	if accessChanged {

@@ -6,9 +6,9 @@ import (
 	"shoal/cluster/state"
 )
 
-// withheldTable lists the sessions whose replays must not be published. The column
-// session.replay_privacy cannot say this, because it follows the stream's setting and passes to
-// the next session at a rollover.
+// withheldTable lists the sessions whose replays must be created private. The column
+// session.replay_privacy cannot say this, because it follows the stream's setting, and is copied to
+// the next session when a long broadcast is split (see RollOver).
 const withheldTable = `
 CREATE TABLE withheld_session (
 	session TEXT PRIMARY KEY REFERENCES session (uuid) ON DELETE CASCADE
@@ -57,8 +57,9 @@ func (withholdReplay) Kind() string { return "catalog.session.withhold/1" }
 
 func (w withholdReplay) Apply(tx *state.Tx) (any, error) { return nil, WithholdReplayTx(tx, w.Session) }
 
-// isWithheld reports whether WithholdReplay was called for a session. Released commands can call it,
-// because the table exists only once every node knows it.
+// isWithheld reports whether WithholdReplay was called for a session. Commands of older releases
+// may call it and still give the same result on every node: the table does not exist until all
+// nodes are upgraded, and until then the answer is false.
 func isWithheld(ctx context.Context, q state.Querier, session string) (bool, error) {
 	migrated, err := state.HasTable(ctx, q, "withheld_session")
 	if err != nil {

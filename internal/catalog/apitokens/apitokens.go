@@ -54,7 +54,8 @@ type token struct {
 	created, lastUsed time.Time
 }
 
-// create gives the user of a login's access token a new API token.
+// create makes a new API token for a user. login is the access token with which that user is logged
+// in.
 func (s *Store) create(ctx context.Context, login, name string, readOnly bool) (id int64, secret string, err error) {
 	secret = auth.NewAPIToken(readOnly)
 	id, err = state.Do[int64](ctx, s.proposer, create{

@@ -12,7 +12,9 @@ import (
 // an administrator. The argument of Keep documents the reason.
 var keepToken = grants.Keep("it has only the rights that its user has now, and ends with a block")
 
-// Grants declares the API tokens.
+// Grants describes API tokens to package grants, which lists everything that gives access. The last
+// four fields say what happens to the tokens when a crew member or an administrator leaves, a node
+// is stolen, or a backup is restored.
 var Grants = &grants.Kind{
 	Name: "API token",
 	List: func(ctx context.Context, v grants.View) ([]grants.Grant, error) {
@@ -27,7 +29,8 @@ var Grants = &grants.Kind{
 	Restore:   grants.Revoke,
 }
 
-// scanGrant reads a token's user ID, hash and name. The user is both the author and the subject.
+// scanGrant reads a token's user ID, hash and name. The user both created the token (Author) and
+// owns it (Subject).
 func scanGrant(row state.Row) (g grants.Grant, err error) {
 	err = row.Scan(&g.Author, &g.Item, &g.Label)
 	g.Subject = strconv.FormatInt(g.Author, 10)

@@ -7,14 +7,15 @@ import (
 	"shoal/cluster/state"
 )
 
-// shows returns the show of each of a stream's minutes, or nil if the stream is not a station.
+// shows returns the name of the radio show that was scheduled in each of the sorted minutes, which
+// count from 1970. It returns nil if the stream is not a radio station.
 func (r *Recorder) shows(ctx context.Context, video string, sorted []int64, counts minutes) (names []string, err error) {
 	if r.opts.Show == nil {
 		return nil, nil
 	}
 	for _, minute := range sorted {
-		// If the clock was corrected, the station chose its show by the old time, so look that time
-		// up.
+		// A correction of the clock has moved this count by movedBy minutes. The station chose its
+		// show before that correction, so look up the uncorrected time.
 		scheduled := minute - counts[minute].movedBy
 		name, isStation, err := r.opts.Show(ctx, video, time.Unix(scheduled*60, 0))
 		if err != nil {
@@ -28,10 +29,12 @@ func (r *Recorder) shows(ctx context.Context, video string, sorted []int64, coun
 	return names, nil
 }
 
-// saveListened stores a station's minutes, which the triggers of package stations add up. A minute
-// is kept only while a node might save it again, so that it never counts twice.
+// saveListened stores a station's counts in watch_time, with one row per minute. Triggers of
+// package stations add those rows to the totals in the table listened. A node may save a minute
+// again, and its row then keeps it from being added twice. Once no node can do that, the row is
+// deleted.
 func (c saveCountsV2) saveListened(tx *state.Tx) error {
-	const keptMinutes = 2 * 24 * 60 // longer than maxAge
+	const keptMinutes = 2 * 24 * 60 // longer than a node keeps unsaved counts (maxAge)
 	// Only a station has a show for each count.
 	if len(c.Shows) != len(c.Counts) {
 		return nil

@@ -109,7 +109,9 @@ func (r *Recorder) Intervals(ctx context.Context, session string, start, end tim
 		return nil, err
 	}
 	// A correction of the clock moves the session and its Counts, but not the watch time that was
-	// saved before it. Those minutes are now outside the session, and were its first with viewers.
+	// saved before the correction. Such misdated minutes now lie outside the session. They were the
+	// session's first minutes with viewers, so shift them until the earliest one falls on the first
+	// minute of the corrected Counts.
 	isMisdated := func(minute int64) bool { return minute < minuteOf(start) || minute > minuteOf(end)+1 }
 	misdated := slices.DeleteFunc(slices.Collect(maps.Keys(all)), func(minute int64) bool { return !isMisdated(minute) })
 	var correction int64
@@ -125,6 +127,7 @@ func (r *Recorder) Intervals(ctx context.Context, session string, start, end tim
 		if isMisdated(minute) {
 			minute += correction
 		}
+		// Keep the minute within the session. The session does not include the instant end.
 		minute = min(max(minute, minuteOf(start)), minuteOf(end.Add(-time.Millisecond)))
 		intervals = append(intervals, Interval{
 			Start: time.UnixMilli(max(minute*60_000, start.UnixMilli())),

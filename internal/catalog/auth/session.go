@@ -14,7 +14,8 @@ import (
 // maxSessions is the capacity of a sessionCache. Each login takes about 400 bytes.
 const maxSessions = 1024
 
-// sessionCache caches logins until the replicated state changes.
+// sessionCache caches logins by the digest of their access token. All entries were read at one
+// index of the replicated state. That index increases with every change, which empties the cache.
 type sessionCache struct {
 	mu    sync.Mutex
 	index uint64
@@ -23,7 +24,8 @@ type sessionCache struct {
 
 func (s *sessionCache) init() { s.cache = newLRU[digest, catalog.Token](maxSessions) }
 
-// advanceTo clears the cache if index is newer, and reports whether the cache is now at that index.
+// advanceTo clears the cache if index is newer than the cache's. It returns false if index is
+// older, and the caller must then not use the cache.
 func (s *sessionCache) advanceTo(index uint64) bool {
 	if index > s.index {
 		s.index = index

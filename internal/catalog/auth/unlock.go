@@ -28,11 +28,14 @@ func (a *Auth) Unlock(ctx context.Context, v *catalog.Video, password string, cl
 			return a.recordResult("video", nil)
 		}
 	}
-	// Reject a throttled client before it enters the verifier's queue. Otherwise the time that it
-	// spends in the queue would reveal whether its guess was right.
+	// Attempts wait for their turn in verifier.check, where a password that is known to be right
+	// waits less. Reject a throttled client before that, or the wait would reveal whether its guess
+	// was right.
 	if wait := a.unlocks.delay(v.UUID, clientAddr, a.now()); wait > 0 {
 		return a.recordResult("video", &ThrottledError{wait})
 	}
+	// The verifier calls throttledAttempt when it is this attempt's turn. The verify function that it
+	// passes answers from a cache if possible, and otherwise calls verifySlowly.
 	throttledAttempt := func(verify func() (bool, error)) error {
 		attempt, wait := a.unlocks.begin(v.UUID, clientAddr, a.now())
 		if wait > 0 {

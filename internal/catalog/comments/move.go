@@ -6,8 +6,9 @@ import (
 	"shoal/cluster/state"
 )
 
-// MoveTx gives a video's comments and ratings to another, before the first is deleted. Both are named
-// by UUID. It is a step of a Raft command, so its effect must not change once it is released.
+// MoveTx moves all comments and ratings from a video that is about to be deleted to another video.
+// from and to are their UUIDs. A Raft command calls it, so its effect must not change once it is
+// released.
 func MoveTx(tx *state.Tx, from, to string) error {
 	exists, err := state.HasTable(context.Background(), tx, "remark")
 	if err != nil {
@@ -16,8 +17,9 @@ func MoveTx(tx *state.Tx, from, to string) error {
 	if !exists {
 		return nil
 	}
-	// Someone who has rated both videos keeps the rating of the second. No trigger counts a row that
-	// moves, so the counts are renewed afterwards. A "remark" is a comment, and state 0 is a published one.
+	// A "remark" is a comment, and state 0 is a visible one. Someone who has rated both videos
+	// keeps the rating of the target (OR IGNORE). The triggers that maintain the counts in
+	// remark_tally ignore a change of video, so the last statement recounts the target.
 	for _, statement := range []string{
 		`UPDATE remark SET video = ?2 WHERE video = ?1`,
 		`UPDATE OR IGNORE remark_rating SET video = ?2 WHERE video = ?1`,

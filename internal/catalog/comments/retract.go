@@ -49,8 +49,9 @@ func (r retract) Apply(tx *state.Tx) (any, error) {
 		id, r.Who, r.Host, r.What, tx.Now().UnixMilli()); err != nil {
 		return nil, err
 	}
-	// Delete the oldest records. The per-host limit keeps one host from evicting the records of
-	// other hosts, unless there are very many hosts.
+	// Delete the records that have expired (?1), that exceed the total limit (?2), or that exceed
+	// this host's limit (?4). The per-host limit keeps one host from evicting the records of other
+	// hosts, unless there are very many hosts.
 	return tx.Exec(`DELETE FROM remark_undone WHERE at < ?1 OR id <= ?2
 		OR id IN (SELECT id FROM remark_undone WHERE host = ?3 ORDER BY id DESC LIMIT -1 OFFSET ?4)`,
 		oldestRetraction(tx), id-maxUndone, r.Host, maxUndonePerHost)

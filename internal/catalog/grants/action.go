@@ -1,22 +1,23 @@
 package grants
 
-// Verdict is what an event does to one grant.
+// Verdict is what an event does to one grant. A grant is something that gives access, such as a key
+// or a link. An event is a person's departure, the theft of a node or the restore of a backup.
 type Verdict uint8
 
 // Verdicts.
 const (
-	Kept Verdict = iota
-	Undecided
-	Suspended
-	Revoked
+	Kept      Verdict = iota // it still works
+	Undecided                // it still works, and its owner should decide
+	Suspended                // it has ended, but its owner can resume it
+	Revoked                  // it has ended
 )
 
 // Action is what an event does to the grants of one kind that it concerns. The zero value is invalid.
 type Action struct {
-	// The verdicts on the grants of a person who leaves, on those without a recorded author, and on the
-	// others. A theft and a restore use only Others.
+	// Own is the verdict on the grants that the departing person has created. Unknown is for those
+	// without a recorded author, and Others for the rest. A theft and a restore use only Others.
 	Own, Unknown, Others Verdict
-	// Reason says why all grants are kept.
+	// Reason is set only by Keep, and says why all grants are kept.
 	Reason string
 }
 

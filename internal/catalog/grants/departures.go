@@ -7,8 +7,9 @@ import (
 	"shoal/internal/catalog"
 )
 
-// LeaveCrews runs the event CrewLeft for the channel of each membership that the user has accepted.
-// It continues after an error, and returns the first.
+// LeaveCrews handles the grants, such as links and keys, of a user who leaves the crews of some
+// channels. It runs the event CrewLeft for each accepted membership, and each kind of grant
+// declares what that event does to it. It continues after an error, and returns the first.
 func (r *Registry) LeaveCrews(ctx context.Context, user catalog.User, memberships ...catalog.CrewMember) (total Outcome, err error) {
 	for _, m := range memberships {
 		if !m.Accepted {
@@ -33,8 +34,9 @@ func (r *Registry) Depart(
 	if user.Blocked {
 		total, err = r.LeaveCrews(ctx, user, memberships...)
 	}
-	// AdminLeft runs even if the user was not an administrator. An earlier attempt may have failed
-	// after changing the role, and the event without users ends the grants that it left behind.
+	// AdminLeft runs even if the former role was not administrator, because this call may be a
+	// retry. The first attempt may have changed the role and then failed to end the grants. An
+	// AdminLeft event without Users ends such leftover grants.
 	event := Event{Type: AdminLeft}
 	if former == catalog.Admin {
 		event.Users = []catalog.User{user}

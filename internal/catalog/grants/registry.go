@@ -99,7 +99,7 @@ func list(ctx context.Context, v View, kinds []*Kind) (all []Grant, err error) {
 
 // Snapshot returns the IDs of the grants that a restore can revoke. A grant whose ID is missing
 // from a later snapshot was revoked in between. The result includes the grants of ended streams,
-// because a board that is cut off may still be using them.
+// because a node that is cut off from the cluster may still be using them.
 func (r *Registry) Snapshot(ctx context.Context, q state.Querier) (ids []string, err error) {
 	kinds := slices.DeleteFunc(slices.Clone(r.Kinds), func(k *Kind) bool { return k.Restore.Others == Kept })
 	all, err := list(ctx, newView(q), kinds)

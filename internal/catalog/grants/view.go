@@ -11,7 +11,8 @@ import (
 	"shoal/internal/catalog"
 )
 
-// View is a consistent view of the replicated state.
+// View is a consistent view of the replicated state, from which a Kind.List reads its grants. It
+// also records which tables and settings were read.
 type View struct {
 	state.Querier
 	tables map[string]bool // those that were passed to Rows
@@ -30,10 +31,11 @@ func (k *Kind) ListedSettings(ctx context.Context, q state.Querier) (ofStreams, 
 	return slices.Collect(maps.Keys(v.streamSettings)), slices.Collect(maps.Keys(v.siteSettings)), err
 }
 
-// Rows lists the results of a query. The table argument names the newest table that the query
-// reads. If it is missing, as during an upgrade, there are no results. That table must change
-// whenever one of the grants is replaced, because Registry.Revoke watches it to notice a
-// replacement.
+// Rows lists the results of a query. The table argument has two uses:
+//   - If that table does not exist yet, as during an upgrade, there are no results. It must
+//     therefore be the most recently introduced of the tables that the query reads.
+//   - Registry.Revoke watches that table to notice that a grant was replaced. It must therefore
+//     change with every replacement.
 func Rows[T any](ctx context.Context, v View, table string, scan func(state.Row) (T, error), query string, args ...any) ([]T, error) {
 	v.tables[table] = true
 	exists, err := state.HasTable(ctx, v.Querier, table)

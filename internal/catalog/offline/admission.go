@@ -7,10 +7,12 @@ import (
 	"shoal/cluster/state"
 )
 
-// A board, which is the node at a venue, is meant to work without quorum, and queues every command that
-// can wait. Any other node only has to keep a running event safe until quorum returns. It queues the
-// commands with effect.Offline.AnyCluster, the changes that are marked Essential, and its users'
-// withdrawals, which are changes that take content or access away (see package effect).
+// This file decides which commands a node without quorum may put in its queue, to commit them
+// later. A board, which is the node at a venue, is meant to work without quorum, and queues every
+// command that can wait. Any other node only has to keep a running event safe, so it queues just:
+//   - the commands that declare effect.Offline.AnyCluster,
+//   - the changes whose context is marked Essential,
+//   - its users' withdrawals, which are changes that take content or access away.
 
 // admission says whether a command may enter the queue.
 type admission int
@@ -52,8 +54,9 @@ func (q *Queue) admit(ctx context.Context, r rule, user int64) admission {
 	return refused
 }
 
-// tryCluster proposes a command that may wait. It reports whether the cluster has left the command
-// unanswered, in which case err says why.
+// tryCluster first offers the cluster a command that could be queued. unanswered is true if the
+// cluster has neither applied nor refused the command, as far as this node knows. err then says
+// why.
 func (q *Queue) tryCluster(ctx context.Context, c state.Command, a admission) (value any, unanswered bool, err error) {
 	if q.Node.Isolated() {
 		return nil, true, errNeedsQuorum

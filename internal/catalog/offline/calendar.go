@@ -13,21 +13,24 @@ import (
 // CalendarSetting is the name of the stream setting that holds a calendar and its Overrides.
 const CalendarSetting = "calendar"
 
-// Overrides is the part of a calendar that records Go live, Extend, Skip and End stream. It is
-// declared here because a Raft command merges it. Its JSON omits no field, because restrictCalendar
-// uses it as a patch, in which an omitted field would keep its old value.
+// Overrides is the part of a stream's calendar that records the buttons Go live, Extend, Skip and
+// End stream. It is declared here because restrictCalendar, which runs in a Raft command, combines
+// two versions of it. Its JSON omits no field, because restrictCalendar uses it as a patch, in
+// which an omitted field would keep its old value.
 type Overrides struct {
-	// Manual is the period that Go live or Extend has put on the air. It takes precedence.
+	// Manual is the period that Go live or Extend has put on the air. It overrides the schedule.
 	Manual recurrence.Period `json:"manual" narrow:"empty"`
 	// Skipped takes the scheduled periods that overlap it off the air.
 	Skipped []recurrence.Period `json:"skipped" narrow:"more"`
 	// Ended is the time of the last End stream.
 	Ended time.Time `json:"ended" narrow:"higher"`
-	// EndPending is set from an End stream on an unconfirmed clock until its period is known.
+	// EndPending is set if End stream was pressed while the clock could not be trusted. It stays
+	// set until it is known which period was ended.
 	EndPending bool `json:"endPending" narrow:"prefer=true"`
 }
 
-// Restrict takes off the air what a conflicting version has taken off the air.
+// Restrict adds to o every Skip and End stream of other, a conflicting version of the same
+// calendar. It never puts anything on the air.
 func (o *Overrides) Restrict(other Overrides) {
 	for _, p := range other.Skipped {
 		isSame := func(q recurrence.Period) bool { return q.Start.Equal(p.Start) && q.End.Equal(p.End) }
@@ -35,6 +38,7 @@ func (o *Overrides) Restrict(other Overrides) {
 			o.Skipped = append(slices.Clip(o.Skipped), p)
 		}
 	}
+	// An End stream cancels the manual period if it came after its start, or if its time is unknown.
 	if other.EndPending || other.Ended.After(o.Manual.Start) {
 		o.Manual = recurrence.Period{}
 	}
@@ -44,7 +48,9 @@ func (o *Overrides) Restrict(other Overrides) {
 	o.EndPending = o.EndPending || other.EndPending
 }
 
-// restrictCalendar applies the End stream and Skip of a refused calendar to the cluster's version.
+// restrictCalendar handles a calendar change that was queued without quorum, and that the cluster
+// has now refused. The change's End stream and Skip must still take effect, so it adds them to the
+// calendar that the cluster has stored.
 func (m *merge) restrictCalendar(e entry) error {
 	const row = ` WHERE name = ?1 AND video_id = (SELECT id FROM video WHERE uuid = ?2)`
 	stored, err := state.One(context.Background(), m.tx, "calendar", nil, state.ScanColumn[string],

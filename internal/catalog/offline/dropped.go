@@ -8,17 +8,20 @@ import (
 	"shoal/internal/sys/effect"
 )
 
-// Dropped describes the changes to one stream that the cluster has refused after one outage.
+// Dropped describes the changes to one stream that a node queued while it had no quorum, and that
+// the cluster refused afterwards.
 type Dropped struct {
-	Queue        string // identifies the outage
+	Queue        string // ID of the node's queue, which identifies the outage
 	Video, Title string
 	Reasons      string // in English
-	IsEdit       bool   // they are edits of its timeline, whose videos are now private
+	IsEdit       bool   // the changes are edits of the stream's timeline; the edited videos are now private
 }
 
-// recordDropped keeps a refusal in the state, so that users can see it after the node is off again.
+// recordDropped stores the refusal of entry c in the replicated state, so that users can see it
+// even after the node that queued c has been switched off.
 func (b *batch) recordDropped(tx *state.Tx, c entry, reason error) error {
-	// An empty label means that users need not know of the refusal.
+	// An empty label means that users need not know of the refusal. That rule does not apply to the
+	// entries of older releases, which have no Basis.
 	if c.Basis != nil && c.Label == "" {
 		return nil
 	}
@@ -27,15 +30,17 @@ func (b *batch) recordDropped(tx *state.Tx, c entry, reason error) error {
 			return err
 		}
 	}
-	// A break is of no interest once its stream has become a replay.
+	// Skip an entry without a video (?2). Also skip a refused break in a broadcast (label ?3) if
+	// its stream has since become a replay, because the break no longer matters.
 	_, err := tx.Exec(`INSERT OR IGNORE INTO offline_dropped SELECT ?1, ?2, ?3, ?4, ?5, ?6
 		WHERE ?2 <> '' AND (?3 <> 'break' OR EXISTS (SELECT 1 FROM video WHERE uuid = ?2 AND is_live))`,
 		b.Queue, c.Video, c.Label, c.Title, reason.Error(), tx.Now().UnixMilli())
 	return err
 }
 
-// nameEditedStream points an edit's entry to its stream, if that exists. The entry's own video may be the
-// one whose deletion caused the conflict, and would then have no owner to notify.
+// nameEditedStream replaces the Video and Title of a timeline edit with those of the edited stream,
+// if that stream exists. The edit may have been refused because its own video was deleted, and a
+// deleted video has no owner to notify.
 func (e *entry) nameEditedStream(q state.Querier) error {
 	return state.Each(context.Background(), q, "edited stream", func(row state.Row) error { return row.Scan(&e.Video, &e.Title) },
 		`SELECT v.uuid, v.name FROM session s CROSS JOIN video v ON v.id = s.video_id WHERE s.uuid = ?`,

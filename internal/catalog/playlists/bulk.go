@@ -20,7 +20,8 @@ func (p *Playlists) RemoveAll(ctx context.Context, playlist int64, videos []int6
 	return p.propose(ctx, removeAll{Playlist: playlist, Videos: videos})
 }
 
-// addV2 is like add, with the limits of checkLength.
+// addV2 is like add, which inserts one video, but has the higher limit maxLength, and also limits
+// the elements in all of the account's playlists.
 type addV2 add
 
 func (addV2) Kind() string { return "playlists.video.add/2" }
@@ -30,11 +31,13 @@ func (a addV2) Apply(tx *state.Tx) (any, error) {
 	if err != nil {
 		return nil, err
 	}
-	// The element is already inserted, so no more room is needed. An error rolls it back.
+	// The new element is already inserted and counted, so check for 0 more. An error rolls the
+	// insertion back.
 	return id, checkLength(tx, a.Playlist, 0)
 }
 
-// checkLength returns ErrFull if a playlist or its account has no room for more elements.
+// checkLength returns ErrFull if adding the given number of elements would exceed the limit of the
+// playlist (maxLength) or of its account (maxElements).
 func checkLength(tx *state.Tx, playlist int64, more int) error {
 	p, err := loadPlaylist(tx, playlist)
 	if err != nil {

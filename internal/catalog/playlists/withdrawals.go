@@ -14,14 +14,16 @@ const limitsQuery = `SELECT uuid, '', privacy FROM playlist WHERE privacy NOT IN
 	SELECT substr(video, instr(video, '/') + 1) AS list, '', 3 FROM news
 		WHERE gone AND instr(video, '` + ChangeKeyPrefix + `') = 1 AND list NOT IN (SELECT uuid FROM playlist)`
 
-// Withdrawals repeats on a restored backup what has since happened to playlists: a narrower
-// privacy, a changed name or description, and the removal of entries.
+// Withdrawals tells package withdrawals which changes to playlists must survive the restore of an
+// older backup: a narrower privacy, a changed name or description, and the removal of entries. For
+// each kind of change, List reads the current values, which are saved outside the database. After a
+// restore, Apply repeats the change on the restored state.
 func (p *Playlists) Withdrawals() []withdrawals.Kind {
 	return []withdrawals.Kind{
 		withdrawals.Audiences{
 			Info:     withdrawals.Info{Name: "playlist", Table: "playlist", Commands: []string{"playlists.change", "playlists.drop"}},
 			List:     withdrawals.QueryLimits(limitsQuery),
-			Existing: `SELECT uuid FROM playlist WHERE uuid IN given`,
+			Existing: `SELECT uuid FROM playlist WHERE uuid IN given`, // "given" holds the UUIDs to look up
 			Apply:    p.restrict,
 		},
 		withdrawals.Content[listedTexts]{
@@ -54,6 +56,7 @@ type listedEntry struct {
 	Element  int64 `json:"element"`
 }
 
+// restrict narrows a restored playlist's privacy to the limit. It never widens it.
 func (p *Playlists) restrict(ctx context.Context, _, limit withdrawals.Limit) error {
 	list, err := p.Get(ctx, limit.UUID)
 	if errors.Is(err, ErrNotFound) {

@@ -87,8 +87,9 @@ func (r Routes) revoke(c *api.Call, _, _ *api.None) (none api.None, err error) {
 		return none, api.ConvertNotFound(err, "The grant has already been revoked or replaced.")
 	}
 	c.Audit(g.Kind.Name, strings.TrimSpace(g.Title+" "+g.Label))
-	// Confirm without IDs removes revoked grants from the review that follows a restore. If that
-	// fails, the grant waits for review again when someone turns it back on.
+	// After a restore, some grants are on a review list, and do nothing until an administrator
+	// confirms them. Confirm without IDs only removes the revoked grants from that list. If it
+	// fails, this grant needs confirmation again when someone turns it back on.
 	if err := r.Registry.Review.Confirm(ctx); err != nil {
 		c.Server.Log.WarnContext(ctx, "failed to remove a revoked grant from the review", "error", err)
 	}

@@ -111,8 +111,8 @@ func restrict(ctx context.Context, r grants.Revocation, change catalog.UserChang
 	if err != nil {
 		return err
 	}
-	// KeepAdmins is set when this state replaces that of a lost voter, whose last changes may have
-	// been made by a thief. They must not remove an administrator.
+	// With KeepAdmins, the event repeats the last changes of a lost cluster node (a voter) on this
+	// state. A thief may have made those changes, so they must not remove an administrator.
 	if former.Role == catalog.Admin && r.Event.KeepAdmins {
 		r.Log.Warn("keeping an administrator that the lost voter had removed", "user", former.Name)
 		return grants.ErrKept
@@ -148,9 +148,12 @@ func restrict(ctx context.Context, r grants.Revocation, change catalog.UserChang
 	return err
 }
 
-// revokePassword disables a password, and ends its logins. With Event.KeepAdmins, which is set
-// after a promotion or a join, an administrator's password stays valid and only the logins end. The
-// newer password may have been set by a thief, who must not lock the owner out.
+// revokePassword disables a password, and ends its logins. There are two exceptions for an
+// administrator's password:
+//   - Outside a restore, it is not revoked at all.
+//   - In a restore with Event.KeepAdmins, it stays valid and only the logins end. The restore is
+//     then repeating a password change that a thief may have made, which must not lock the owner
+//     out.
 func revokePassword(ctx context.Context, r grants.Revocation) error {
 	user, hash, err := r.Catalog.UserByName(ctx, r.Grant.Subject)
 	if err != nil {

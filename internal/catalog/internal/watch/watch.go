@@ -33,6 +33,7 @@ func Run[T any](ctx context.Context, r state.Reader, read func() (T, error), equ
 	}
 	changes := state.Changes(ctx, r)
 	update()
+	// The loop runs once per interval while isBehind is true, and otherwise sleeps until a change.
 	for range retry.WhileBusy(ctx, interval, isBehind, changes) {
 		if isBehind() {
 			update()
