@@ -59,9 +59,9 @@ func (r *rendition) usage() (size, bitRate int64) {
 	return int64(r.retainedBytes), int64(float64(measured) * 8 / length.Seconds())
 }
 
-// Retain stops Shrink from dropping segments until release is called. It protects all segments
-// whose number is at least the current value of the given counter. A recorder uses it to protect
-// the segments that it has not written yet. The window's limits still apply.
+// Retain stops Shrink from dropping segments until release is called. It protects all segments whose
+// number is at least the current value of the counter from, which is called a pin. A recorder uses it
+// to protect the segments that it has not written yet. The window's limits still apply.
 func (s *Stream) Retain(from *atomic.Uint64) (release func()) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
@@ -70,7 +70,7 @@ func (s *Stream) Retain(from *atomic.Uint64) (release func()) {
 		s.mu.Lock()
 		defer s.mu.Unlock()
 		s.pins = slices.DeleteFunc(s.pins, func(other *atomic.Uint64) bool { return other == from })
-		s.releaseSkipped()
+		s.releaseSkipped() // frees the segments that were kept only for this counter; see Stream.Skipped
 	}
 }
 

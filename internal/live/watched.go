@@ -20,9 +20,13 @@ func (s *Stream) RequestWindow(id media.RenditionID) *Window {
 	return s.window(id)
 }
 
-// IsWatched reports whether anything waits for the stream's newest media: a Viewer, another node or
-// a recent caller of RequestWindow. A safety delay counts, because its backlog feeds another node. A
-// recorder does not.
+// IsWatched reports whether anything waits for the stream's newest media:
+//   - a safety delay, whose queue (s.backlog) feeds another node;
+//   - a recent caller of RequestWindow;
+//   - a Viewer, or another node's Reader, of the stream or of one of its lower qualities
+//     (s.children).
+//
+// A recorder does not count.
 func (s *Stream) IsWatched() bool {
 	s.mu.Lock()
 	defer s.mu.Unlock()

@@ -18,7 +18,8 @@ type Window struct {
 	Version    uint64        // increases with each window of the Stream
 	PartTarget time.Duration // PART-TARGET; fixed for the life of the stream
 	Ended      bool          // EXT-X-ENDLIST; nothing follows unless the stream restarts
-	// Dropped reports that the alternate has been withdrawn. Players must choose another rendition.
+	// Dropped reports that the rendition was an alternate (an additional video quality) and has been
+	// withdrawn. Players must choose another rendition.
 	Dropped bool
 	// Segments holds the segments to list, oldest first, and is never empty. Only the last can be
 	// incomplete, and it then has at least one part. A complete segment without parts is a gap

@@ -18,7 +18,10 @@ type addressCounts struct{ viewers, heartbeats int32 }
 // them.
 func (l *addressLimiter) admit(from Address, isNewViewer bool, maxPerAddress, maxAddresses int) bool {
 	seen, known := l.byAddress[from]
-	if int(seen.heartbeats) >= maxPerAddress*heartbeatsPerWindow || isNewViewer && int(seen.viewers) >= maxPerAddress {
+	if int(seen.heartbeats) >= maxPerAddress*heartbeatsPerWindow {
+		return false // more heartbeats than maxPerAddress viewers would send
+	}
+	if isNewViewer && int(seen.viewers) >= maxPerAddress {
 		return false
 	}
 	seen.heartbeats++

@@ -31,7 +31,7 @@ type stored struct {
 	Message string `json:"message" narrow:"kind=held stream"`
 }
 
-// Declaration declares which values of the setting are narrower.
+// Declaration declares which values of the setting are narrower, meaning that they publish less.
 var Declaration = streamconfig.Declare[stored](settingName)
 
 // Routes returns the routes that start, change and end a break.

@@ -38,8 +38,10 @@ func (l *Lives) breakTimeout(id media.LiveID) (time.Duration, error) {
 	return l.BreakTimeout(ctx, id)
 }
 
-// extendBreak is called when a broadcast is due to end for lack of an encoder. It reports whether
-// the stream allows a longer absence, and if so sets the timer again.
+// extendBreak is called when a broadcast is due to end for lack of an encoder. A break is such a
+// period without an encoder. A pause is a break that the stream's owner has started, and has no time
+// limit of its own. extendBreak reports whether the break may continue, and if so sets the timer
+// again.
 func (a *actor) extendBreak(reason EndReason) bool {
 	if reason != ReasonLost && reason != ReasonCleanStop {
 		return false
@@ -56,6 +58,7 @@ func (a *actor) extendBreak(reason EndReason) bool {
 	}
 	// wasPaused is true if the broadcast has been paused at any time since the encoder left.
 	wasPaused := !a.pausedAt.Before(a.stateChangedAt)
+	// A stream has no Init until its first media arrives.
 	if !wasPaused && a.hadNoMedia && a.stream != nil && a.stream.Info().Init == nil {
 		return false // nothing was broadcast, so this does not count as a break
 	}

@@ -31,14 +31,16 @@ func (a *actor) rolloverPolicy(ctx context.Context, session string, length time.
 	return a.lives.Rollovers.Policy(ctx, a.id)
 }
 
-// splitPoint returns the first complete segment in memory at which the cut can be made. due is
-// false if there is none, or if the recording, whose progress is p, is still empty or is failing.
+// splitPoint returns the first complete segment in memory at which the cut can be made. p is the
+// progress of the recording. due is false in three cases: there is no such segment, the recording is
+// still empty, or the recording is failing.
 func (c *Cut) splitPoint(w *live.Window, p Progress) (segment uint64, due bool) {
 	candidates := w.Retained()
 	var buffered time.Duration
 	for _, s := range candidates {
 		buffered += s.Duration
 	}
+	// p.covered() is the duration that the recorder has written or has left out on purpose.
 	if p.covered() < buffered+live.TargetDuration {
 		// The recording is so short that it may start with the oldest segment in memory. A cut
 		// there would leave it empty, so skip that segment.

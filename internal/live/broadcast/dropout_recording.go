@@ -13,44 +13,47 @@ import (
 )
 
 // A "dropout" is the time just after a radio show has lost its source; see dropout.go. The fallback
-// that fills it is flagged as unrecorded, which keeps it out of the show's recording. This file
-// writes those segments to a second recording, for the station's archive.
+// (stored media) that fills it is flagged as unrecorded, which keeps it out of the show's recording.
+// This file writes those segments to a second recording, for the station's archive.
+//
+// Each show is a broadcast of its own, and showUUID is the UUID of that broadcast.
 
 // dropoutPollInterval is how often the recording of a show's dropouts checks whether the show is over.
 const dropoutPollInterval = 250 * time.Millisecond
 
 // DropoutRecorder is a Recorder that can keep the fallback of a show's dropouts apart from the show.
 type DropoutRecorder interface {
-	// RecordDropouts is like Record, but writes only the fallback's unrecorded segments, as the session
-	// DropoutSession(show). Package lifecycle gives that recording a private video.
-	RecordDropouts(ctx context.Context, stream *live.Stream, l *Live, show string, from uint64) (Recording, error)
+	// RecordDropouts is like Record, but writes only the fallback's unrecorded segments, under the
+	// UUID DropoutSession(showUUID). Package lifecycle gives that recording a private video.
+	RecordDropouts(ctx context.Context, stream *live.Stream, l *Live, showUUID string, from uint64) (Recording, error)
 }
 
-// DropoutSession returns the UUID of the recording that has the fallback of all dropouts in a show's session.
-func DropoutSession(show string) string {
+// DropoutSession returns the UUID of the recording that holds all of a show's dropouts.
+func DropoutSession(showUUID string) string {
 	const version = 4 // recordings are named only by version 4 UUIDs
-	return uuid.NewHash(sha256.New(), uuid.NameSpaceURL, []byte("shoal:dropouts:"+show), version).String()
+	return uuid.NewHash(sha256.New(), uuid.NameSpaceURL, []byte("shoal:dropouts:"+showUUID), version).String()
 }
 
-// recordDropouts records the dropout that s fills, and all later ones of the same show, in the background.
-func (a *actor) recordDropouts(s *Session) {
+// recordDropouts records the dropout that the fallback fills, and all later ones of the same show, in
+// the background. a.dropoutsOf holds the show's UUID meanwhile, so that only one recording is started.
+func (a *actor) recordDropouts(fallback *Session) {
 	recorder, ok := a.lives.Recorder.(DropoutRecorder)
 	a.mu.Lock()
-	show, settings := a.broadcastUUID, a.settings
-	isRecording := a.dropoutsOf == show
-	a.dropoutsOf = show
+	showUUID, settings := a.broadcastUUID, a.settings
+	isRecording := a.dropoutsOf == showUUID
+	a.dropoutsOf = showUUID
 	a.mu.Unlock()
 	if !ok || isRecording {
 		return
 	}
 	a.lives.goBackground(func(ctx context.Context) {
-		defer a.forgetDropouts(show)
-		r, err := recorder.RecordDropouts(ctx, s.stream, &settings, show, s.firstSegment)
+		defer a.forgetDropouts(showUUID)
+		r, err := recorder.RecordDropouts(ctx, fallback.stream, &settings, showUUID, fallback.firstSegment)
 		if err != nil {
 			a.lives.Log.Error("failed to record the fallback during a dropout", "live", settings.Name, "error", err)
 			return
 		}
-		for a.mayHaveDropout(show, s.stream) {
+		for a.mayHaveDropout(showUUID, fallback.stream) {
 			if retry.Sleep(ctx, dropoutPollInterval) != nil {
 				break
 			}
@@ -59,32 +62,48 @@ func (a *actor) recordDropouts(s *Session) {
 	})
 }
 
-// mayHaveDropout reports whether the stream may still get segments of a dropout in the show's session.
-func (a *actor) mayHaveDropout(show string, stream *live.Stream) bool {
+// mayHaveDropout reports whether the stream may still get segments of one of the show's dropouts.
+func (a *actor) mayHaveDropout(showUUID string, stream *live.Stream) bool {
 	a.mu.Lock()
-	// isHere means that this node still runs the stream.
-	isHere := a.stream == stream && !a.stopped && !a.dropped && !a.takenOver
-	isOpen := a.broadcastUUID == show && a.state.IsOpen()
-	source, recordsOtherShow := a.session, a.dropoutsOf != show
+	runsOnThisNode := a.stream == stream && !a.stopped && !a.dropped && !a.takenOver
+	isShowOpen := a.broadcastUUID == showUUID && a.state.IsOpen()
+	source := a.session // the connected encoder or fallback, or nil
+	recordsOtherShow := a.dropoutsOf != showUUID
 	a.mu.Unlock()
-	if !isHere {
+
+	if !runsOnThisNode {
 		return false
 	}
-	// The show's session may be over while unrecorded segments of its fallback still follow. The last
-	// one is completed only after the recording has rolled over to the next session.
-	isShowsFallback := source != nil && source.request.isFiller() && !recordsOtherShow
-	return isOpen || isShowsFallback && (source.inDropout.Load() || endsUnrecorded(stream))
+	if isShowOpen {
+		return true // the show can lose its source again
+	}
+
+	// The show is over, but the fallback of its last dropout may still be playing.
+	if source == nil || !source.request.isFiller() {
+		return false // no fallback is filling in for a source
+	}
+	if recordsOtherShow {
+		return false // the fallback fills a dropout of a later show
+	}
+	if source.inDropout.Load() {
+		return true // its frames are still being flagged as unrecorded
+	}
+	// The dropout's last segment is completed only after the flagging has stopped. Wait until a
+	// recorded segment follows it.
+	return endsUnrecorded(stream)
 }
 
+// endsUnrecorded reports whether the stream's newest segment is flagged as unrecorded.
 func endsUnrecorded(stream *live.Stream) bool {
 	w := stream.Window(media.Main)
 	return w != nil && w.Last().Unrecorded
 }
 
-func (a *actor) forgetDropouts(show string) {
+// forgetDropouts notes that the show's dropouts are no longer being recorded.
+func (a *actor) forgetDropouts(showUUID string) {
 	a.mu.Lock()
 	defer a.mu.Unlock()
-	if a.dropoutsOf == show {
+	if a.dropoutsOf == showUUID {
 		a.dropoutsOf = ""
 	}
 }

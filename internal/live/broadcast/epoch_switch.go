@@ -10,9 +10,10 @@ import (
 // keyframeWait is how long a session waits for a keyframe before it switches epochs at any frame.
 const keyframeWait = 10 * time.Second
 
-// epochSwitch is a pending switch to a new epoch, such as from a provisional claim to a committed
-// claim. At the next keyframe, Feed.Split requests a new run, which starts the epoch. The encoder
-// does not notice it.
+// epochSwitch is a pending switch to a new epoch. Each claim of a stream has its own epoch, so a
+// switch is needed when, for example, a claim made without quorum is committed. The switch waits for
+// the next keyframe (see isSwitchDue). Feed.Split then requests a new run of segments, which starts
+// the epoch. The encoder stays connected.
 type epochSwitch struct {
 	epoch       media.Epoch
 	position    media.Position // where the new epoch starts
@@ -30,8 +31,8 @@ func (s *Session) switchEpoch(pending *epochSwitch) error {
 	return nil
 }
 
-// isSwitchDue reports whether a pending epoch should start with the next frame, at which playback
-// can start if canStart is true.
+// isSwitchDue reports whether a pending epoch should start with the next frame. canStart says whether
+// playback can start at that frame, as at a keyframe.
 func (s *Session) isSwitchDue(canStart bool, now time.Time) bool {
 	pending := s.pendingSwitch.Load()
 	return pending != nil && (canStart || now.Sub(pending.requestedAt) > keyframeWait)

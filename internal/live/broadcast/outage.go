@@ -13,13 +13,19 @@ const outageGraces = 10
 // awaitsVenue reports whether this node holds the broadcast open for a venue's unreachable board.
 // The caller must hold a.mu.
 func (a *actor) awaitsVenue() bool {
-	return a.standingIn && a.owner != "" && a.lives.AtVenue != nil && a.lives.AtVenue(a.owner) &&
-		(a.stream == nil || !a.stream.Info().Ended)
+	if !a.standingIn || a.owner == "" {
+		return false // this node is not standing in for an unreachable owner
+	}
+	if a.lives.AtVenue == nil || !a.lives.AtVenue(a.owner) {
+		return false // the owner is not at a venue
+	}
+	return a.stream == nil || !a.stream.Info().Ended
 }
 
-// outageRemaining returns how long this node must still leave the stream to its unreachable owner.
-// A claim would disconnect the owner's encoder when its uplink returns. The last of the outageGraces
-// periods is left out, so that a fallback can start in it. The caller must hold a.mu.
+// outageRemaining returns how long this node must still wait before it claims the stream from the
+// unreachable board. A claim would disconnect the board's encoder when its uplink returns. The wait
+// ends one grace period early, so that this node's fallback (stored video) can start in the last one.
+// The caller must hold a.mu.
 func (a *actor) outageRemaining() time.Duration {
 	if !a.awaitsVenue() {
 		return 0

@@ -6,9 +6,11 @@ import (
 	"shoal/internal/media"
 )
 
-// Queue describes a register that accepts writes without quorum, as on the node at a venue. Such a
-// register keeps the writes until there is quorum, and checks who owns the stream when it commits
-// them. Its broadcasts therefore need no journal. The methods must answer from memory.
+// Queue describes a Register (the stored record of broadcasts) that accepts writes without quorum, as
+// on the node at a venue. Such a register keeps the writes until there is quorum, and checks who owns
+// the stream when it commits them. Its broadcasts therefore need no entry in this package's own file
+// of uncommitted broadcasts (see journal). A session is the UUID of a broadcast. The methods must
+// answer from memory.
 type Queue interface {
 	// AcceptsSessions reports whether broadcasts can begin, roll over and end without quorum.
 	AcceptsSessions() bool
@@ -40,8 +42,9 @@ func (a *actor) acceptsWithoutQuorum() bool {
 	return a.lives.acceptsWithoutQuorum(&settings)
 }
 
-// claimAfterRestart makes a provisional claim in order to end a broadcast that ran here before a
-// restart. It returns the given quorum error for a broadcast that may be running on another node.
+// claimAfterRestart claims the stream without quorum, in order to end a broadcast that ran on this
+// node before a restart. owner is the node that has the committed claim, or "". quorumErr is returned
+// if the broadcast may be running on another node, or if its end could not be queued.
 func (a *actor) claimAfterRestart(ctx context.Context, c Cluster, owner string, quorumErr error) (media.Epoch, error) {
 	ranHere := owner == "" || a.lives.Queue.HasSession(a.currentBroadcast())
 	if !ranHere || !a.acceptsWithoutQuorum() {

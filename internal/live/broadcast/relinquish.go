@@ -24,7 +24,8 @@ func (a *actor) relinquish(reason string) {
 	a.lives.goBackground(func(ctx context.Context) { a.handOver(ctx, s) })
 }
 
-// handOver finishes the local recording and drops the actor after relinquish.
+// handOver finishes the local recording and drops the actor after relinquish. s is the encoder that
+// relinquish has disconnected, or nil.
 func (a *actor) handOver(ctx context.Context, s *Session) {
 	if a.lockTransition(ctx) != nil {
 		return
@@ -42,6 +43,7 @@ func (a *actor) handOver(ctx context.Context, s *Session) {
 		return
 	}
 	if uncommitted {
+		// The cluster does not know this broadcast. Note it on disk, so that it can be merged later.
 		a.journalForMerge(ctx)
 	}
 	a.stopRecording(ctx)

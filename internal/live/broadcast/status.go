@@ -43,11 +43,11 @@ type Status struct {
 	// DiskFree is how many more bytes the ingest node can record, or nil if that is unknown. It is
 	// set only by remote.Controller.Inspect.
 	DiskFree *int64
-	// FromRehearsal reports that the encoder continues from its rehearsal. It is set only
-	// for OnAir.
+	// FromRehearsal reports that the encoder continues from its rehearsal. It is set only in the
+	// Status that is passed to the OnAir callback.
 	FromRehearsal bool
-	// Continues reports that the source joins a broadcast that was already open. It is set only for
-	// OnAir.
+	// Continues reports that the source joins a broadcast that was already open. Like FromRehearsal,
+	// it is set only for OnAir.
 	Continues bool
 }
 

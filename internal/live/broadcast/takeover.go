@@ -49,9 +49,9 @@ func (a *actor) replaceableSession(ctx context.Context, settings *Live) (*Sessio
 	return nil, ErrKeyInUse
 }
 
-// claimFromEncoders claims the stream, or returns ErrKeyInUse if it has an encoder on another node
-// that must not be replaced. If abortErr is not nil, it only checks that, and returns abortErr
-// instead of making the claim.
+// claimFromEncoders makes this node the stream's owner. It returns ErrKeyInUse if another node has an
+// encoder for the stream that must not be replaced. A non-nil abortErr makes the call a dry run:
+// where the claim would be made, it returns abortErr instead.
 func (a *actor) claimFromEncoders(ctx context.Context, c Cluster, settings *Live, abortErr error) (media.Epoch, media.Position, error) {
 	veto := func(others []Encoder) error {
 		for _, e := range others {
@@ -73,8 +73,9 @@ func (a *actor) claimFromEncoders(ctx context.Context, c Cluster, settings *Live
 	return c.ClaimIf(ctx, a.id, ClaimConditions{May: veto})
 }
 
-// deferTakeover returns nil if the stream has no open broadcast on any node. Otherwise it returns
-// ErrDeferred, or the error with which a new encoder would be rejected. It changes nothing.
+// deferTakeover answers a source that has no media yet (see Request.AwaitsMedia), and changes
+// nothing. It returns nil if the stream has no open broadcast on any node. Otherwise it returns
+// ErrDeferred, or the error with which a new encoder would be rejected.
 func (a *actor) deferTakeover(ctx context.Context, settings *Live) error {
 	if _, err := a.replaceableSession(ctx, settings); err != nil {
 		return err

@@ -16,7 +16,8 @@ const lastWordsMargin = time.Second
 
 var errUnknownTalk = errors.New("a talk that must not be recorded may still be running: start the current talk under Talks")
 
-// TalkHolds suspends recording for the unrecorded talks whose start is not committed.
+// TalkHolds suspends a stream's recording during a talk that must not be recorded, for as long as the
+// talk's start is not stored in the cluster. talks.Holds implements it.
 type TalkHolds interface {
 	// Inherit reports that another node has flagged a stream's segments as unrecorded, from first on.
 	Inherit(id media.LiveID, first uint64)
@@ -31,9 +32,11 @@ type talkFlag struct {
 	until  time.Time    // end of the margin after the last unrecorded talk
 }
 
-// initTalkFlag sets up s.talk, and must be called before the session's first frame. If the session
-// resumes a broadcast whose latest segments another node has flagged as unrecorded, that talk may
-// still be running. initTalkFlag then passes it to TalkHolds, so that recording stays suspended.
+// initTalkFlag sets up s.talk, and must be called before the session's first frame.
+//
+// The session may resume a broadcast whose latest segments another node has flagged as unrecorded.
+// The talk that caused the flags may still be running. initTalkFlag then passes the first of those
+// segments to TalkHolds.Inherit, so that recording stays suspended.
 func (s *Session) initTalkFlag(ctx context.Context, settings *Live) {
 	s.talk.room = cmp.Or(settings.LanguageOf, settings.ID)
 	w := s.stream.Window(media.Main)
@@ -45,10 +48,13 @@ func (s *Session) initTalkFlag(ctx context.Context, settings *Live) {
 	// nothing to inherit.
 	isOwnDecision := w.Last().Init.Epoch == s.actor.decidedEpoch
 	s.actor.mu.Unlock()
-	if isOwnDecision || !w.Last().Unrecorded || s.actor.isDropout(ctx, w.Last()) {
+	if isOwnDecision || !w.Last().Unrecorded {
 		return
 	}
-	var first uint64
+	if s.actor.isDropout(ctx, w.Last()) {
+		return // the flag is on a radio show's fallback, and not on a talk
+	}
+	var first uint64 // the first of the unrecorded segments at the end of the stream
 	for _, segment := range slices.Backward(w.Retained()) {
 		if !segment.Unrecorded {
 			break

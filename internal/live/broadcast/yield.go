@@ -8,16 +8,16 @@ import (
 	"shoal/internal/sys/retry"
 )
 
-// An encoder needs actor.transition, the lock that is held while a broadcast is started or ended.
-// This file keeps a holder that waits for a hanging disk, or for quorum, from locking the encoder
-// out.
+// To connect, an encoder must take actor.transition, the lock that is held while a broadcast is
+// started or ended. The lock's holder may be waiting for a hanging disk or for quorum. This file has
+// the means to limit that wait, so that the encoder is not locked out.
 
 const (
 	// yieldDelay is how long an encoder waits for a.transition before it interrupts the holder.
 	yieldDelay = time.Second
 	// busyThreshold is how long a recorder's write must have run to suggest a slow or hanging disk.
 	busyThreshold = 250 * time.Millisecond
-	// hangThreshold is how long a write must have run before a cut for a new source is given up.
+	// hangThreshold is how long a write must have run before diskResponds stops waiting for it.
 	hangThreshold = 8 * time.Second
 )
 
@@ -28,8 +28,8 @@ type interrupter struct {
 	cancel context.CancelFunc // of the latest work, or nil
 }
 
-// allow returns a context that also ends when an encoder has waited too long. The caller must hold
-// a.transition, and call stop before it releases it.
+// allow makes the caller's work interruptible: the returned context also ends when interrupt is
+// called. The caller must hold a.transition, and must call stop before it releases the lock.
 func (i *interrupter) allow(ctx context.Context) (_ context.Context, stop context.CancelFunc) {
 	ctx, stop = context.WithCancel(ctx)
 	i.mu.Lock()
@@ -46,7 +46,7 @@ func (i *interrupter) interrupt() {
 	}
 }
 
-// lockTransitionForEncoder is like lockTransition, but interrupts a holder that allows it.
+// lockTransitionForEncoder is like lockTransition, but interrupts a holder that has called allow.
 func (a *actor) lockTransitionForEncoder(ctx context.Context) error {
 	for {
 		select {

@@ -39,7 +39,8 @@ func (m Moment) Since(earlier Moment) Estimate {
 		return Estimate{}
 	}
 	// The earlier clock may have been behind, which makes the time look longer than it was. If the
-	// current clock is right and the time still looks short, it certainly was short.
+	// current clock is right and the time still looks short, it certainly was short. promptReturn is
+	// the limit for "short": the time within which an encoder that kept retrying is back.
 	return Estimate{Duration: wall, Certain: m.Confirmed && wall <= promptReturn}
 }
 

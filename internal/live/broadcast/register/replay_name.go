@@ -21,9 +21,12 @@ func (r *Register) ReplayName(ctx context.Context, session string) string {
 	return r.generatedName(ctx, session)
 }
 
-// generatedName returns the name of a permanent stream followed by the session's start in local time,
-// or by its number if that time may be false. Without a zone, it returns "". The catalog's default name
-// can do neither: it is computed in a Raft command, which must give the same result on every node.
+// generatedName returns the name of a permanent stream followed by the session's start in local time.
+// If the clock may be wrong, the session's number takes the place of the time. The result is "" for a
+// one-time stream, without a time zone, and after an error.
+//
+// The catalog's default name cannot depend on this node's clock or time zone data: it is computed in
+// a Raft command, which must give the same result on every node.
 func (r *Register) generatedName(ctx context.Context, session string) string {
 	if r.Zone == nil {
 		return ""

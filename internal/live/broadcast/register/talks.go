@@ -56,10 +56,12 @@ func markID(m talks.Mark) string {
 	return fmt.Sprintf("%d:%s", m.Number, m.Talk)
 }
 
-// joinsOtherTalk is the part of ReplayConflicts that concerns talks. l's media cannot join an
-// existing session that has a talk, because its own marks would not move with it. A new session
-// (session is "") gets the current talk. That is a conflict if it is a different talk that must not
-// be recorded, because the media could then be deleted.
+// joinsOtherTalk is the part of ReplayConflicts that concerns talks. It reports whether media that
+// was recorded without quorum, with the settings l, must stay out of a session:
+//   - An existing session conflicts if it has a talk, because the media's own marks would not move to
+//     that session.
+//   - A new session (session is "") gets the current talk. It conflicts if that talk must not be
+//     recorded and is not the one in which the media began. The media could then be deleted.
 func (r *Register) joinsOtherTalk(ctx context.Context, l *broadcast.Live, session string) (bool, error) {
 	if session != "" {
 		talk, err := r.talk(ctx, session)

@@ -7,8 +7,8 @@ import (
 	"shoal/internal/live/broadcast"
 )
 
-// withholdReplay causes a session's replay to be created private if Talks or Shows requires that.
-// After an error, the session must not end until the call has been repeated. partial is true if
+// withholdReplay causes a session's replay to be created private if r.Talks or r.Shows requires that.
+// After an error, the caller must repeat the call before it ends the session. partial is true if
 // another node may have recorded more of the session than this one.
 func (r *Register) withholdReplay(ctx context.Context, session string, recorded broadcast.Recorded, partial bool) error {
 	withheld, err := r.withheld(ctx, session, recorded, partial)
