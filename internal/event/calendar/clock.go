@@ -24,9 +24,10 @@ type ClockOptions struct {
 	Log       *slog.Logger
 }
 
-// Clock is a wall clock that stays confirmed until it jumps or the machine reboots, so it outlasts an
-// Internet outage and a restart of Shoal. Unlike clock.Clock, it is confirmed at once, because a board
-// may be switched on minutes before a start. It is safe for concurrent use.
+// Clock is a wall clock that knows whether it is confirmed, meaning known to be correct. It stays
+// confirmed until it jumps or the machine reboots, so a confirmation outlasts an Internet outage and
+// a restart of Shoal. Unlike clock.Clock, it is confirmed as soon as IsCorrect returns true, because
+// a board may be switched on minutes before a stream must start. It is safe for concurrent use.
 type Clock struct {
 	ClockOptions
 	confirmed atomic.Pointer[clock.Reading]

@@ -9,13 +9,15 @@ import (
 	"shoal/internal/sys/recurrence"
 )
 
-// applyEnds updates v for two events that the stored calendar may not reflect yet. Each takes the
-// current period off the air: an End stream that was pressed while the clock was unconfirmed, and a
-// broadcast that has ended during a break.
+// applyEnds updates v, a stream's calendar as of now, for two events that the stored calendar may not
+// reflect yet. Each takes the current period off the air:
+//   - A user pressed End stream while the clock was unconfirmed (v.EndPending).
+//   - A broadcast has ended during a break. v.endedBreak is that broadcast's session, and
+//     v.AppliedBreak is the last such session that has been handled.
 //
-// The second is normally applied only to v, and stored with a user's next change. It may be mistaken:
-// a cluster also ends the broadcast of a board (a venue's node) that is merely cut off, and whose crew
-// may have ended the break.
+// An ended break is normally applied only to v, and stored with a user's next change, because the end
+// may be a mistake. A cluster also ends the broadcast of a venue's node that is merely cut off, and
+// that node's crew may have resumed the broadcast.
 func (s *Service) applyEnds(ctx context.Context, id media.LiveID, v *view) error {
 	if v.EndPending && v.confirmed {
 		v.end()

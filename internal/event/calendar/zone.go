@@ -40,14 +40,15 @@ func (s *Service) putZone(c *api.Call, _ *api.None, in *streamZone) (api.None, e
 	if stored != nil && *stored == *in {
 		return api.None{}, nil
 	}
-	if err := s.opts.Settings.Set(c.Context(), c.Video.LiveID(), zoneSetting, in, false); err != nil {
+	const savedByAdmin = false
+	if err := s.opts.Settings.Set(c.Context(), c.Video.LiveID(), zoneSetting, in, savedByAdmin); err != nil {
 		return api.None{}, err
 	}
 	return api.None{}, s.announceAgain(c.Context(), c.Video.UUID)
 }
 
-// announceAgain sends a stream's start times to its followers again, because their post gives the
-// next one in the stream's time zone.
+// announceAgain sends a stream's start times to its followers again, by saving them unchanged. The
+// followers' post gives the next start in the stream's time zone.
 func (s *Service) announceAgain(ctx context.Context, stream string) error {
 	event, err := s.opts.Catalog.Event(ctx, stream)
 	if err != nil {

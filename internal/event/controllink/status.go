@@ -50,7 +50,8 @@ func (r *Routes) status(c *api.Call, _, _ *api.None) (controlStatus, error) {
 	if talks.Next != nil {
 		reply.NextTalk = talks.Next.Title
 	}
-	prompt, err := r.opts.Programs.Prompt(c.Context(), &c.Video, time.Time{})
+	var noCallerTime time.Time // a button sends no time, so there is no prompt while the clock is unconfirmed
+	prompt, err := r.opts.Programs.Prompt(c.Context(), &c.Video, noCallerTime)
 	if prompt != nil {
 		reply.Prompt, reply.PromptUrgency, reply.PromptTalk = prompt.Action, prompt.Urgency, prompt.Talk.Title
 	}

@@ -59,8 +59,9 @@ type namedVideo struct {
 	Old  string `json:"old,omitempty"` // the name that the proposer has read
 }
 
-// setName gives rooms and replays the name of their event, or removes it if Name is empty. It ignores
-// a video that has been deleted, because it may have waited in an offline queue.
+// setName gives rooms and replays the name of their event, or removes it if Name is empty. The
+// command may have waited in the offline queue of a node without quorum, so it ignores a video that
+// has been deleted meanwhile.
 type setName struct {
 	Name   string       `json:"name"`
 	Videos []namedVideo `json:"videos"`
@@ -130,12 +131,14 @@ func (c setName) editOf(v namedVideo) narrow.TextEdit {
 	return narrow.TextEdit{Old: v.Old, New: c.Name, IsTitle: true}
 }
 
-// Declare lets the command wait in the offline queue. It names no effect.Target, which would get it
-// refused after a concurrent change, because applyTo resolves such conflicts itself.
+// Declare lets the command wait in the offline queue. With an effect.Target, the queued command would
+// be refused after a concurrent change. It names none, because applyTo resolves such conflicts
+// itself.
 func (c *setName) Declare() effect.Declaration {
 	return effect.Declaration{Subject: effect.Channel, Withdraws: effect.Sometimes, Offline: &effect.Offline{Find: c.findWithdrawal}}
 }
 
+// findWithdrawal reports a withdrawal if the command removes words from the name of any video.
 func (c *setName) findWithdrawal(state.Querier) (effect.Finding, error) {
 	for _, v := range c.Videos {
 		if c.editOf(v).RemovesWords() {

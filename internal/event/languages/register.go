@@ -29,8 +29,8 @@ type openBroadcast struct {
 type Register struct {
 	register.Rehearsals
 	Store *Store
-	// Open stores the open broadcasts. It must not queue changes without quorum, because package
-	// broadcast journals them itself.
+	// Open stores the open broadcasts. Without quorum, its changes must fail instead of being queued,
+	// because package broadcast keeps and retries them itself.
 	Open *streamconfig.Store
 	// Status is broadcast.Lives.Get.
 	Status func(media.LiveID) (broadcast.Status, bool)
@@ -57,10 +57,13 @@ func (r Register) ByKey(ctx context.Context, key string) (broadcast.Live, error)
 	return live, keyErr
 }
 
-// current returns the stream that a language's interpreter must feed now.
+// current returns the stream that a language's interpreter must feed now. The parent is the stream
+// that is being interpreted. The language has one stream ID while its parent is on the air, and
+// another for the rest of the time.
 func (r Register) current(ctx context.Context, l language) (broadcast.Live, error) {
-	// The on-air ID depends on lastWithheld, which is read before the parent's state. In the other
-	// order, a broadcast that ends between the two reads could put its audio under the next ID.
+	// lastWithheld is the parent's last epoch that viewers may no longer get, and the on-air ID
+	// changes with it. It is read before the parent's state. In the other order, a broadcast that
+	// ends between the two reads could put its audio under the next ID.
 	_, lastWithheld, err := r.Store.library.Stream(l.parent)
 	if err != nil {
 		return broadcast.Live{}, fmt.Errorf("look up a language's stream: %w", err)
@@ -120,8 +123,9 @@ func (r Register) Begin(ctx context.Context, l *broadcast.Live, session string, 
 			return open, nil
 		}
 	}
+	const savedByAdmin = false
 	// If two nodes get here at once, one broadcast is left over. It ends for lack of a source.
-	err = r.Open.Set(ctx, l.LanguageOf, openPrefix+session, openBroadcast{Stream: l.ID, Name: l.Name, Start: at}, false)
+	err = r.Open.Set(ctx, l.LanguageOf, openPrefix+session, openBroadcast{Stream: l.ID, Name: l.Name, Start: at}, savedByAdmin)
 	if errors.Is(err, catalog.ErrNotFound) {
 		return broadcast.OpenBroadcast{}, &broadcast.Refusal{Reason: "ended", Text: "this stream has ended"}
 	} else if err != nil {

@@ -29,9 +29,12 @@ func (s *Service) Losses() []Loss {
 	return nil
 }
 
-// listLosses updates the result of Losses. A loss is either a marker file for dropped captions, which
-// is deleted after keepJournals, or a journal that an account's limit has kept from being saved.
+// listLosses updates the result of Losses. A journal is the file in which a session's captions wait
+// until they are saved. There are two kinds of loss:
+//   - Captions were dropped. A marker file records that, and is deleted after keepJournals.
+//   - An account's limit has kept a journal from being saved. s.refused records when.
 func (s *saver) listLosses(ctx context.Context) (failure error) {
+	const isWaiting, isGone = true, false // values of Loss.Waiting
 	var all []Loss
 	add := func(id journalID, waiting bool) {
 		session, err := s.opts.Catalog.Session(ctx, id.Session)
@@ -44,12 +47,12 @@ func (s *saver) listLosses(ctx context.Context) (failure error) {
 		if path := s.journals.path(id, droppedExt); isOlder(path, keepJournals) {
 			failure = errors.Join(failure, os.Remove(path))
 		} else {
-			add(id, false)
+			add(id, isGone)
 		}
 	}
 	for _, id := range s.journals.list(journalExt) {
 		if !s.refused[id].IsZero() {
-			add(id, true)
+			add(id, isWaiting)
 		}
 	}
 	slices.SortFunc(all, func(a, b Loss) int { return b.start.Compare(a.start) })

@@ -31,14 +31,19 @@ func (fs *Feeds) ServeRelay(ctx context.Context, stream net.Conn) {
 }
 
 // NewRelay returns the Feeds of a volunteer's relay. All readers of a stream share one connection,
-// which open makes to a node's ServeRelay. If it fails, they are disconnected and try again.
+// which open makes to a node's ServeRelay. If that connection fails, the readers are disconnected and
+// try again.
 func NewRelay(isOffered func(media.LiveID) bool, open func(context.Context, media.LiveID) (net.Conn, error)) *Feeds {
-	fs := newFeeds(maxRelayReaders, func(_ context.Context, id media.LiveID, _ url.Values) error {
+	admit := func(_ context.Context, id media.LiveID, _ url.Values) error {
 		if !isOffered(id) {
 			return errNoStream
 		}
 		return nil
-	}, func(*line) bool { return true })
+	}
+	showAllLines := func(*line) bool { return true }
+	fs := newFeeds(maxRelayReaders, admit, showAllLines)
+
+	// fill runs while a stream's feed has readers, and copies the node's updates into that feed.
 	fs.fill = func(id media.LiveID, f *feed) {
 		defer f.stop()
 		stream, err := open(f.ctx, id)

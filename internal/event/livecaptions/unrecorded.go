@@ -20,8 +20,8 @@ const maxLag = 20 * time.Second
 // a number of segments, and doubles that because segments may have half their target duration. A
 // negative offset moves the cue back, and so adds to the lag.
 func (c *cue) mayPrecede(segment uint64) bool {
-	lag := uint64(2 * (maxLag - min(c.Offset, 0)) / live.TargetDuration)
-	return c.Segment < segment || c.Segment-segment < lag
+	lagSegments := uint64(2 * (maxLag - min(c.Offset, 0)) / live.TargetDuration)
+	return c.Segment < segment || c.Segment-segment < lagSegments
 }
 
 // firstSafeTime returns the time in a session's recording before which cues must not be saved.
@@ -38,9 +38,9 @@ func (s *saver) firstSafeTime(ctx context.Context, session string) (time.Duratio
 }
 
 // CopyAfterUnrecorded copies the cues of the segments in [from, to) from the source session's
-// journals to the target session's. The segment from is the first after a talk that must not be
-// recorded, so cues that may still belong to that talk are left out. It may be repeated, and must be
-// called before Run.
+// journals (its files of cues) to the target session's. The segment from is the first after a talk
+// that must not be recorded, so cues that may still belong to that talk are left out. The call may be
+// repeated, and must come before Run.
 func (s *Service) CopyAfterUnrecorded(source, target string, from, to uint64) error {
 	selects := func(c cue) bool { return !c.mayPrecede(from) && c.Segment < to }
 	var err error

@@ -13,7 +13,7 @@ const maxCachedStreams = 64
 type snapshot struct {
 	talks.Program
 	replays []talks.Replay
-	breaks  []string // IDs
+	breaks  []string // IDs of the program's entries that are breaks
 }
 
 // cache keeps snapshots until the replicated state changes, because every guest polls them.

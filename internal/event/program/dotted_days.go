@@ -8,9 +8,11 @@ import (
 // dottedPair matches what can be a time or a date without a year, such as 18.05.
 var dottedPair = regexp.MustCompile(`^\d\d?\.\d\d$`)
 
-// markDottedDays resolves cells such as "Samstag 18.05", which can mean 18 May or five past six. Such a
-// cell is normally read as a time, and an appended dot makes it a date. The dots are added only if the
-// file's first rows have times without a day, and every cell with a day and a time there can be a date.
+// markDottedDays resolves cells such as "Samstag 18.05", which can mean 18 May or five past six. Such
+// a cell is normally read as a time, and an appended dot makes it a date. The dots are added only if
+// the file's first rows meet both of these conditions:
+//   - Some cell has a time without a day, so the file has its times in cells of their own.
+//   - Every cell that looks like a day with a time can also be read as a day with its date.
 func markDottedDays(text string, separator rune) string {
 	if !needsDottedDays(readSample(text, separator)) {
 		return text

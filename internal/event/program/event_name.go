@@ -24,7 +24,8 @@ func (c eventChange) period() (p recurrence.Period) {
 	return p
 }
 
-// storedEventName returns the name that an import's event already has, or nil until names can be stored.
+// storedEventName returns the name that an import's event already has. It returns nil until all nodes
+// are upgraded to a release that stores event names.
 func (r *Routes) storedEventName(ctx context.Context, channel int64, c eventChange) (*string, error) {
 	name, err := r.o.Names.OfPeriod(ctx, channel, c.period())
 	if errors.Is(err, state.ErrNotYet) {

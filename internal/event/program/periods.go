@@ -18,7 +18,8 @@ func (r *Routes) Period(ctx context.Context, stream int64, after time.Time, gap 
 	}
 	var period recurrence.Period
 	for i, talk := range p.Talks {
-		if i == 0 || talk.Start.Sub(period.End) > gap {
+		startsPeriod := i == 0 || talk.Start.Sub(period.End) > gap
+		if startsPeriod {
 			if period.End.After(after) {
 				break
 			}
@@ -58,6 +59,7 @@ func (r *Routes) FinishedUntil(ctx context.Context, stream int64) (time.Time, er
 	return p.Talks[len(p.Talks)-1].End, nil
 }
 
+// hasTalkLeft reports whether the program has an entry from s.Next on that is not a break.
 func (s *snapshot) hasTalkLeft() bool {
 	return s.Next != nil && slices.ContainsFunc(s.Talks, func(t talks.Talk) bool {
 		return !t.Start.Before(s.Next.Start) && !slices.Contains(s.breaks, t.ID)

@@ -9,9 +9,11 @@ import (
 
 const breaksTable = "talk_break"
 
-// breakTables stores Talk.MarkedBreak beside the programs, whose released commands cannot carry it. A
-// row counts only while its entry has DoNotRecord and the same title and speakers. An entry that was
-// edited into a speaker's refusal is thus never taken for a break.
+// breakTables stores Talk.MarkedBreak in a table of its own, because the released commands that save
+// a program cannot carry that field. A break and a talk whose speaker refuses recording both have
+// DoNotRecord, and MarkedBreak tells them apart. readProgramWithBreaks uses a row only while its
+// entry has DoNotRecord and the same title and speakers. An entry that was edited into a speaker's
+// refusal is thus never taken for a break.
 const breakTables = `
 CREATE TABLE talk_break (
 	video_id INTEGER NOT NULL REFERENCES video ON DELETE CASCADE,
@@ -97,8 +99,8 @@ func readProgramWithBreaks(ctx context.Context, q state.Querier, stream int64) (
 	return p, err
 }
 
-// setBreaks replaces a room's marked breaks. It ignores a room that has been deleted, because it may
-// have waited in an offline queue.
+// setBreaks replaces a room's marked breaks. The command may have waited on a node without quorum, so
+// it ignores a room that has been deleted meanwhile.
 type setBreaks struct {
 	Room   string        `json:"room"` // UUID
 	Breaks []markedBreak `json:"breaks,omitempty"`

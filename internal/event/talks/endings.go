@@ -12,7 +12,9 @@ func RegisterEndings(reg *state.Registry) {
 }
 
 // endings finishes a talk in the transaction that ends or begins a session, so that the next
-// broadcast starts between talks and is saved privately.
+// broadcast starts between talks and is saved privately. A row of talk_mark records the start of a
+// talk, and a trigger finishes the talk by adding a row with an empty talk ID. In the SQL, m is a
+// stream's latest mark, s is a session, and t names the mark under which s began.
 //
 // A clean stop of the encoder may be the end of the day or a restart in the middle of a talk. Each
 // kind of talk gets the reading that publishes nothing by mistake: a recorded talk is finished, and

@@ -29,7 +29,7 @@ type hold struct {
 	// A stored mark ends the hold only if its segment is greater than After.
 	After uint64 `json:"after"`
 
-	resume func()
+	resume func() // ends this hold's suspension of the recording
 }
 
 // Holds keeps this node from recording the unrecorded talks that have no mark, until the crew moves on.
@@ -79,8 +79,8 @@ func (h *Holds) load(id media.LiveID) {
 }
 
 // Inherit implements broadcast.TalkHolds. It is called when this node takes over a stream whose media
-// must not be recorded, starting at the segment numbered first. It adds a hold, unless the catalog
-// already knows of that unrecorded talk or of a later talk.
+// must not be recorded, starting at the segment numbered first. It adds a hold, unless the stored
+// marks (which h.library reads) already show that unrecorded talk or a later talk.
 func (h *Holds) Inherit(id media.LiveID, first uint64) {
 	isKnown := h.library.InUnrecordedTalk(id) || h.library.TalkStart(id) >= first
 	if !isKnown {

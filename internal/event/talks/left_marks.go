@@ -8,10 +8,11 @@ import (
 
 // In this file, a "mark" is the DoNotRecord of a program's entry, and not a row of talk_mark.
 //
-// Releases up to 0.6.0 store a speaker's refusal only as such a mark, which becomes a Refusal at the
-// event's next change. If the room is deleted or moves to another channel before that, the refusal would
-// be lost, so triggers keep the marks that the room has left behind. They cannot store a Refusal
-// themselves, because SQL cannot tell a refused talk from a break.
+// Releases up to 0.6.0 store a speaker's refusal to be recorded only as such a mark. The mark becomes
+// a Refusal at the event's next change. If the room is deleted or moves to another channel before
+// that change, the refusal would be lost. Triggers therefore keep the marks that the room has left
+// behind. The triggers cannot store a Refusal themselves: a break has DoNotRecord too, and SQL cannot
+// tell it from a refused talk.
 
 // leftMarkTables holds those marks. changeRefusals removes one when it stores its Refusal.
 const leftMarkTables = `

@@ -7,7 +7,8 @@ import (
 	"shoal/cluster/state"
 )
 
-// maxMarks is how many marks a stream keeps, apart from those of its sessions.
+// maxMarks is how many marks a stream keeps. An older mark stays only if a session (a recording)
+// began under it.
 const maxMarks = 1000
 
 // Mark records that the crew has started or finished a talk.

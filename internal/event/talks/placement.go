@@ -20,7 +20,9 @@ func RegisterParts(reg *state.Registry) {
 	reg.AddSchema(state.Schema{Package: "talks_parts", Steps: []string{partsTables}})
 }
 
-// partsTables names a part by its recording, because catalog.Reopen moves a recording to another video.
+// partsTables stores each Placement under the UUID of the replay's recording instead of its video,
+// because catalog.Reopen moves a recording to another video. That UUID is in the column
+// recording.session, whereas replay_part.session is Placement.Session.
 const partsTables = `
 CREATE TABLE replay_part (
 	recording TEXT PRIMARY KEY,
@@ -136,9 +138,9 @@ func refusedParts(tx *state.Tx, condition string, arg int64) (videos []string, e
 	return videos, nil
 }
 
-// withdrawingParts runs a change, and makes the parts private whose talks it has refused or put in
-// doubt. Parts that were refused before are left alone, because their owner may have published them
-// since. The condition and its argument are those of refusedParts.
+// withdrawingParts runs a change, and then makes each part private that the change has added to
+// refusedParts. Parts that were listed before are left alone, because their owner may have published
+// them since. The condition and its argument are those of refusedParts.
 func withdrawingParts(tx *state.Tx, condition string, arg int64, change func() error) error {
 	before, err := refusedParts(tx, condition, arg)
 	if err != nil {

@@ -11,6 +11,9 @@ import (
 
 // RegisterRefusals adds the tables and the commands for an event's refusals and marked breaks, and
 // the other commands of the same release. Register must be called first.
+//
+// A Refusal records that a speaker does not want a talk recorded. Another talk that may be the same
+// one is "in doubt" until a person decides (see Doubt).
 func RegisterRefusals(reg *state.Registry) {
 	reg.AddSchema(state.Schema{Package: "talks_refusals", Steps: []string{refusalTables + leftMarkTables + breakTables}})
 	reg.AddSince(state.CommandSet070, changeRefusals{}, setBreaks{}, editProgramV2{})
@@ -81,8 +84,8 @@ type talkOfRoom struct {
 	Talk string `json:"talk"`
 }
 
-// changeRefusals changes an event's refusals and doubts. It ignores a channel or a room that has been
-// deleted, because it may have waited in an offline queue.
+// changeRefusals changes an event's refusals and doubts. The command may have waited on a node
+// without quorum, so it ignores a channel or a room that has been deleted meanwhile.
 type changeRefusals struct {
 	Channel int64        `json:"channel"`
 	Refuse  []Refusal    `json:"refuse,omitempty"`
@@ -93,7 +96,9 @@ type changeRefusals struct {
 
 func (changeRefusals) Kind() string { return "talks.refusals.change/1" }
 
-// Apply also makes the replays of the talks private that come into doubt.
+// Apply stores the changes. If they put a talk in doubt, it makes that talk's replays private:
+// withdrawingParts handles the replays that were cut on the timeline, and the loop handles whole
+// sessions.
 func (c changeRefusals) Apply(tx *state.Tx) (any, error) {
 	if err := tx.RequireTable(doubtsTable); err != nil {
 		return nil, err
@@ -147,6 +152,7 @@ func (c changeRefusals) storeRefusals(tx *state.Tx) error {
 		if err != nil {
 			return err
 		}
+		// The Refusal replaces the flag that was kept when the talk's room left the event (see LeftMark).
 		_, err = tx.Exec(`DELETE FROM talk_left_mark WHERE channel_id = ? AND room = ? AND talk = ?`, c.Channel, r.Room, r.Talk)
 		if err != nil {
 			return err

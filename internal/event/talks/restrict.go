@@ -8,8 +8,9 @@ import (
 var _ effect.Restrictor = saveProgram{}
 
 // Restrict implements effect.Restrictor. It applies only the command's Do not record flags to the
-// stored program. An edit that a venue's node made offline can be refused because the cluster's
-// program has changed too, but its speakers' refusals to be recorded must still apply.
+// stored program. It is needed when a venue's node has edited the program offline, and the cluster
+// rejects that edit because its own program has changed too. A speaker's wish not to be recorded must
+// apply even then.
 func (c saveProgram) Restrict(tx *state.Tx) error {
 	p, err := loadProgram(tx, c.Stream)
 	if err != nil {

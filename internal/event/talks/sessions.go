@@ -12,12 +12,13 @@ import (
 const sessionTables = ` FROM session s CROSS JOIN talk_session t ON t.session = s.uuid
 	LEFT JOIN talk_mark m ON m.video_id = s.video_id AND m.number = t.mark`
 
-// rollsOver reports whether a session's recording is cut at each talk. That is so if its stream saves
+// rollsOver reports whether a session's recording is cut at each talk. Such a cut, or rollover, ends
+// the session and continues the broadcast in a new one. A recording is cut if its stream saves
 // replays (t.saves).
 //
-// It is also so for a session that began over the owner's quota, because only a rollover checks the
-// quota again. Such a session is cut only while the program exists, because removing the program does
-// not wait for its cuts.
+// A session that began while its owner was over the storage quota is cut too, because the quota is
+// checked again only at a cut. That applies only while the stream has a program, because
+// saveProgram.remove does not wait for the cuts of such a session.
 func rollsOver(ctx context.Context, q state.Querier, session string) (bool, error) {
 	outcome, err := catalog.ReadOutcome(ctx, q, session)
 	if err != nil {
@@ -33,7 +34,7 @@ type Session struct {
 	UUID       string
 	Stream     int64  // video ID
 	Talk       string // "" between talks
-	Title      string // "" for an unrecorded talk, whose session can only have other media
+	Title      string // "" for an unrecorded talk, because any media in its session is not of that talk
 	Unrecorded bool
 	// RollsOver reports that the stream saves replays, even if this talk gets none.
 	RollsOver bool

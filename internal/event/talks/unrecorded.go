@@ -19,11 +19,13 @@ type sessionSpan struct {
 	Successor
 	stream     int64
 	start, end int64         // Unix milliseconds
-	length     time.Duration // differs from end - start once a cut has moved
+	length     time.Duration // differs from end - start once a user has moved a boundary of its replay
 	unrecorded bool          // it ended with an unrecorded talk, or spans one
 }
 
-// sessionRewindStart is the highest rewind_from that session s can have inherited at its start.
+// sessionRewindStart is the segment at which session s took over from the broadcast's previous
+// session, or 0. A rewind limit (talk_session.rewind_from) up to that segment may come from an
+// earlier session. A higher one comes from an unrecorded talk within s.
 const sessionRewindStart = `coalesce((SELECT segment FROM session_continuation WHERE session = s.uuid), 0)`
 
 // AfterUnrecorded lists the sessions of all streams that came after an unrecorded talk.

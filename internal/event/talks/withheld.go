@@ -12,8 +12,8 @@ import (
 const (
 	// overrunTolerance is how far a talk may run into the planned time of an unrecorded talk.
 	overrunTolerance = 5 * time.Minute
-	// cutTolerance is how much a talk's replay may have of what follows its last mark, as when the
-	// crew finishes the talk and ends the stream before the rollover.
+	// cutTolerance is how much media from after a talk's end its replay may contain. That happens
+	// when the crew finishes the talk and ends the stream before the recording has been cut.
 	cutTolerance = 10 * time.Second
 	// Unknown is the length of media that may be on an unreachable node.
 	Unknown = time.Duration(math.MaxInt64)
@@ -26,11 +26,15 @@ type Recording struct {
 	LengthFrom func(segment uint64) time.Duration
 }
 
-// Withheld reports whether a session's replay must be private. That is so between talks, for a
-// session that ran past a mark, and for a talk that ran well into the time of an unrecorded one.
+// Withheld reports whether a session's replay must be private. A session is one recording. It should
+// be cut at the next mark, which records that the crew has started or finished a talk. The replay is
+// private in these cases:
+//   - The session was recorded between talks.
+//   - The session ran past the next mark.
+//   - The session's talk ran well into the planned time of an unrecorded talk.
 //
-// The session of an unrecorded talk is normally empty and gets no replay. Withholding it keeps the
-// other talks that it has recorded.
+// The session of an unrecorded talk is normally empty and gets no replay. If it has media, that media
+// may be of other talks. Withholding the session then saves the media as a private replay.
 func (s *Store) Withheld(ctx context.Context, session *Session, r Recording) (bool, error) {
 	if session.Talk == "" {
 		return true, nil
@@ -77,8 +81,9 @@ func (s *Session) ranPast(m *Mark, r Recording) bool {
 	return r.LengthFrom(m.Segment) > cutTolerance
 }
 
-// overlapsUnrecorded reports whether a talk is so long that the crew may have missed the change to
-// an unrecorded talk, or to one that is in doubt. It compares lengths, so it needs no clock.
+// overlapsUnrecorded reports whether a talk is so long that the crew may have missed the change to an
+// unrecorded talk, or to one that may be unrecorded (see Doubt). It compares lengths, so it needs no
+// clock.
 func (s *Store) overlapsUnrecorded(ctx context.Context, session *Session, length time.Duration) (bool, error) {
 	p, err := s.Get(ctx, session.Stream)
 	i := p.index(session.Talk)
