@@ -58,9 +58,13 @@ CREATE TABLE withdrawn_comment (
 CREATE TRIGGER posts_hidden BEFORE UPDATE OF privacy ON video WHEN OLD.privacy = 1 AND NEW.privacy <> 1` + withdraw + `
 CREATE TRIGGER posts_deleted BEFORE DELETE ON video WHEN OLD.privacy = 1` + withdraw
 
-// withdraw is the body of the triggers that run before a public video is withdrawn. A session that
-// continues another has no post. A deleted comment is included, because deleting the video removes
-// the change log's entry for that deletion. A comment with state 1 still awaits approval.
+// withdraw is the body of the triggers that run before a public video is withdrawn. It copies the IDs
+// of the video's posts and local comments (table remark) to the withdrawn tables.
+//
+// A broadcast may consist of several sessions, which session_continuation links, and only its first
+// session has a post. A deleted comment is included, because deleting the video removes the change
+// log's entry for that deletion. A comment with state 1 is left out, because it still awaits
+// approval.
 const withdraw = ` BEGIN
 	INSERT INTO withdrawn_post SELECT OLD.uuid, '` + Replay + `' FROM replay_post WHERE video = OLD.id ON CONFLICT DO NOTHING;
 	INSERT INTO withdrawn_post SELECT OLD.uuid, s.uuid FROM session s

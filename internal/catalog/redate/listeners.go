@@ -10,9 +10,13 @@ import (
 
 // shiftV2 is like shift, and also moves the listener statistics of package stations.
 //
-// Those are totals by the hour, but a step is rarely whole hours, and its first hour may also hold
-// correct minutes from before a restart. The minutes that are still in watch_time are therefore taken
-// out of the totals and counted again. What remains moves to the nearest hour.
+// The statistics are totals by the hour, which triggers compute from the minutes in the table
+// watch_time. The totals cannot simply be moved: a clock step is rarely whole hours, and the first
+// hour may also hold correct minutes from before a restart. moveListeners therefore works in three
+// steps:
+//   - It takes the minutes that are still in watch_time out of the totals.
+//   - It moves what remains of the totals by the step, rounded to whole hours.
+//   - It inserts the minutes again with their corrected times.
 type shiftV2 shift
 
 func (shiftV2) Kind() string { return "redate.shift/2" }
@@ -20,10 +24,13 @@ func (shiftV2) Kind() string { return "redate.shift/2" }
 // In these statements, ?1 and ?2 are the first and the last minute to move. ?3 is the step in minutes,
 // and ?4 in hours.
 const (
+	// The touched hours are those that contain a minute to move, and touchedMinutes selects all of
+	// a station's minutes in them. The moved hours are those that start with a minute to move.
 	touchedHours   = ` BETWEEN ?1 / 60 AND ?2 / 60`
 	touchedMinutes = ` show IS NOT NULL AND minute / 60` + touchedHours
 	movedHours     = ` hour * 60` + inRange
 
+	// readMinutes returns the touched minutes as JSON, with their times already corrected.
 	readMinutes = `SELECT json_group_array(json_array(session, minute + iif(minute` + inRange + `, ?3, 0), viewers, seconds, show)
 		ORDER BY session, minute) FROM watch_time WHERE` + touchedMinutes
 )

@@ -1,8 +1,9 @@
 // Package sharing stores the peer-to-peer sharing mode Auto, in which viewers are asked to share
 // only once the site's uplink ("the line") is filling up.
 //
-// The mode is a setting of its own, which applies while catalog.Settings.Sharing is off. Nodes of
-// 0.5.0 and other instances' players cannot ask a viewer, and must therefore see sharing as off.
+// catalog.Settings.Sharing holds the other modes. Auto is stored as a separate setting, which applies
+// only while that field is off. Nodes of 0.5.0 and other instances' players read only the field. They
+// cannot ask a viewer, and must therefore see sharing as off.
 package sharing
 
 import (

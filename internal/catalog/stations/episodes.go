@@ -53,6 +53,8 @@ func (s *Store) ReplaysBetweenShows(ctx context.Context, channel int64) ([]int64
 		if err != nil {
 			return nil, err
 		}
+		// The first SELECT lists whole sessions. The second lists the replays that a user has cut on the
+		// timeline, which partsTable defines as the table edited.
 		return state.List(ctx, q, "replays between shows", state.ScanColumn[int64], `WITH `+parts+` SELECT v.id
 			FROM episode e CROSS JOIN session s ON s.id = e.session_id CROSS JOIN video v ON v.uuid = s.replay
 			WHERE e.name = '' AND v.channel_id = ?1 AND `+isDefault+`
@@ -63,8 +65,8 @@ func (s *Store) ReplaysBetweenShows(ctx context.Context, channel int64) ([]int64
 }
 
 // PublishedMusic returns the UUIDs of a stream's replays that are neither shows, nor renamed, nor
-// private. It includes the parts that a change of codec has split off from such replays. A part has
-// its replay's channel and publication time, and a label in parentheses after the name.
+// private. It includes the videos that a change of codec has split off from such replays. Such a
+// video has its replay's channel and publication time, and a label in parentheses after the name.
 func (s *Store) PublishedMusic(ctx context.Context, id media.LiveID) ([]string, error) {
 	return state.Get(ctx, state.TableReader(s.reader, "episode"), func(q state.Querier) ([]string, error) {
 		isDefault, err := hasDefaultName(ctx, q)
@@ -75,7 +77,9 @@ func (s *Store) PublishedMusic(ctx context.Context, id media.LiveID) ([]string, 
 		if err != nil {
 			return nil, err
 		}
-		// The table music has the replays, including those from the timeline. The last SELECT lists their split-off parts.
+		// partsTable defines the table edited, whose rows are the replays that a user has cut on the
+		// timeline. The table music has both those and the uncut replays. The last SELECT lists the
+		// videos that were split off.
 		return state.List(ctx, q, "published music", state.ScanColumn[string], `WITH `+parts+`, music AS (
 				SELECT v.uuid, v.privacy, v.channel_id, v.published FROM session s CROSS JOIN video v ON v.uuid = s.replay
 				WHERE s.video_id = (SELECT id FROM video WHERE uuid = ?1) AND `+isDefault+`

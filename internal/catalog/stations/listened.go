@@ -8,9 +8,10 @@ import (
 	"shoal/internal/media"
 )
 
-// listenedTable sums up the table watch_time by the hour and the show. For each hour that it has, it
-// replaces the estimate in the table listening. The hour in which measuring begins takes over the
-// estimate for its earlier minutes.
+// listenedTable defines the table listened, which sums up the measured seconds in watch_time by the
+// hour and the show. The older table listening has only estimates, and applies to the hours that
+// listened lacks. Measuring can begin in the middle of an hour. The first trigger then copies that
+// hour's estimate so far into listened, so that its earlier minutes still count.
 const listenedTable = `
 ALTER TABLE watch_time ADD COLUMN show TEXT; -- NULL unless the stream is a station
 

@@ -14,7 +14,8 @@ func RegisterListening(reg *state.Registry) {
 // The sums are stored separately because attendance rows are deleted with their replay, which on a
 // small disk happens before the month is over.
 //
-// The minute of a rollover has a count in both sessions. It is taken from the session that ends, so
+// A long broadcast is recorded as several sessions, which session_continuation links. The minute in
+// which one session follows another has a count in both. It is taken from the session that ends, so
 // the SQL skips the first minute of a session that continues another.
 const listeningTable = `
 CREATE TABLE listening (

@@ -47,7 +47,8 @@ CREATE INDEX playout_turn_track ON playout_turn (track);`
 type Position struct {
 	Version int64 // only a higher version replaces a stored one
 	State   string
-	// Turns holds the turn in which each video was last played. Saving adds to the stored turns.
+	// Turns holds, by video ID, the number of the turn in which each video was last played. Saving
+	// replaces the turns of these videos, and keeps the stored turns of all others.
 	Turns map[int64]uint32
 }
 

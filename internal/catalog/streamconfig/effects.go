@@ -8,6 +8,9 @@ import (
 	"shoal/internal/sys/effect"
 )
 
+// A command's declaration (see package effect) says whether the command withdraws anything, meaning
+// that it makes a stream publish less, and how it waits in the queue of a node without quorum.
+
 func (c *set) Declare() effect.Declaration { return declare(&c.Stream, c.Name, c.Value) }
 
 func (c *replace) Declare() effect.Declaration { return declare(&c.Stream, c.Name, c.Value) }
@@ -16,6 +19,8 @@ func (c *withdraw) Declare() effect.Declaration { return c.declareWithdrawal() }
 
 func (c *withdrawV2) Declare() effect.Declaration { return c.declareWithdrawal() }
 
+// declareWithdrawal is like Declare for a command that always withdraws something. Such a command
+// needs no Find function to look that up in the state.
 func (c *replace) declareWithdrawal() effect.Declaration {
 	d := c.Declare()
 	d.Withdraws = effect.Always
@@ -24,7 +29,8 @@ func (c *replace) declareWithdrawal() effect.Declaration {
 }
 
 // BreakSetting is the name of the one setting that keeps a stream off the air for as long as it
-// exists. Any other setting withdraws what it has started when it is removed.
+// exists. Storing it is therefore a withdrawal. For any other setting, declare treats the removal as
+// the withdrawal.
 const BreakSetting = "break"
 
 // declare returns the declaration of a command that gives a setting a value, or removes it if the

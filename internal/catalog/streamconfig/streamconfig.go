@@ -104,9 +104,10 @@ func (s *Store) Delete(ctx context.Context, stream media.LiveID, name string) er
 	if err != nil {
 		return err
 	}
-	// Without a setting that restricts, such as a delay, the stream publishes more. After waiting in the
-	// offline queue, the plain command below would also remove a value that the cluster has stored
-	// meanwhile. modify proposes one that is refused in that case. Its nil value means "delete".
+	// Removing a setting that restricts, such as a delay, makes the stream publish more. The plain
+	// command below removes any value. After waiting in the offline queue, it could remove one that
+	// the cluster has stored meanwhile. The command that modify proposes is refused in that case. The
+	// nil value tells modify to delete the setting.
 	if d.Restricts {
 		return s.modify(ctx, stream, name, func(Entry) (any, bool, error) { return nil, false, nil })
 	}

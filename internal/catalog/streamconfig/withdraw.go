@@ -9,11 +9,12 @@ import (
 	"shoal/internal/sys/narrow"
 )
 
-// This file has the Raft commands for a change of a setting that takes something away. They apply like
-// replace. If one was queued without quorum and the cluster then refuses it, the part that withdraws is
-// still applied to the cluster's version of the setting (see Restrict).
+// This file has the Raft commands for a change of a setting that makes a stream publish less. Each
+// embeds the command replace, and normally applies just like it. Each also lists what it withdraws,
+// as steps. A node without quorum queues the command, and the cluster may later refuse it. The steps
+// alone are then applied to the cluster's version of the setting (see Restrict).
 
-// Withdrawal is a narrow.Step without a limit, as Shoal 0.6.0 encodes it.
+// Withdrawal is a narrow.Step as Shoal 0.6.0 encodes it, without the field Limit.
 type Withdrawal struct {
 	Path   []string `json:"path,omitempty"`
 	Where  Fields   `json:"where,omitempty"`
@@ -32,7 +33,8 @@ func withoutLimits(steps []narrow.Step) (all []Withdrawal) {
 	return all
 }
 
-// Withdrawals is like Withdrawn, in the form of Shoal 0.6.0. Only methods of its Go API need this.
+// Withdrawals is like Withdrawn, in the form of Shoal 0.6.0. It is needed only by methods that the Go
+// API of that release has.
 func (d *Declaration) Withdrawals(old Entry, value any) ([]Withdrawal, error) {
 	next, err := json.Marshal(value)
 	if err != nil {
@@ -41,6 +43,7 @@ func (d *Declaration) Withdrawals(old Entry, value any) ([]Withdrawal, error) {
 	return withoutLimits(d.Withdrawn(old, string(next))), nil
 }
 
+// withdraw is the command of Shoal 0.6.0: a replace, with a list of what it withdraws.
 type withdraw struct {
 	replace
 	Withdrawals []Withdrawal `json:"withdrawals"`
@@ -83,7 +86,8 @@ func (c withdrawV2) Older() state.Command {
 	return withdraw{replace: c.replace, Withdrawals: withoutLimits(c.Steps)}
 }
 
-// forms returns the commands to try, the newest first. It leaves c out if the older one does the same.
+// forms returns the commands to try, the newest first, because some node may know only an older one.
+// It leaves c out if c.Older() has the same effect.
 func (c withdrawV2) forms() []state.Command {
 	hasLimit := slices.ContainsFunc(c.Steps, func(s narrow.Step) bool { return s.Limit != nil })
 	if hasLimit || c.Creates {

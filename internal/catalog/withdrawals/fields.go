@@ -37,8 +37,9 @@ func (n Newer) Narrow(older string) (string, error) {
 	if err != nil {
 		return "", err
 	}
-	// Former has the checksums of the versions that the newer state has replaced. If this record is not
-	// among them, it may be more recent than the list.
+	// n.line.Former has the checksums of the versions that the newer state has replaced. If the older
+	// record is not among them, it may really be more recent than the list. Restore then leaves its
+	// texts and items alone.
 	isFormer := slices.Contains(n.line.Former, Checksum(summary))
 	narrowed, err := n.rules.Restore(older, n.line.Value, isFormer)
 	if err != nil {

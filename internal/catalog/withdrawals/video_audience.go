@@ -107,6 +107,8 @@ func listVideos(ctx context.Context, q state.Querier, visit func(Limit) error) e
 	return QueryLimits(deletedVideosQuery)(ctx, q, visit)
 }
 
+// trimsMoreThan reports whether l starts later or ends earlier than other. A TrimEnd of 0 means
+// that the end is not trimmed.
 func (l Limit) trimsMoreThan(other Limit) bool {
 	endsEarlier := l.TrimEnd != 0 && (other.TrimEnd == 0 || l.TrimEnd < other.TrimEnd)
 	return endsEarlier || l.TrimStart > other.TrimStart
@@ -163,8 +165,8 @@ func (c catalogKinds) restrictVideo(ctx context.Context, own, limit Limit) error
 	return err
 }
 
-// hideVideo makes a video and its next replay private. It replaces enforceAudience after a
-// promotion in the middle of an upgrade, when that command is not available yet.
+// hideVideo makes a video and its next replay private. restrictVideo uses it in place of
+// enforceAudience in the middle of an upgrade, while some node does not know that command yet.
 func (c catalogKinds) hideVideo(ctx context.Context, uuid string) error {
 	v, err := c.catalog.UpdateVideo(ctx, uuid, catalog.VideoChange{Privacy: new(catalog.Private)})
 	if err == nil && v.ReplayMorePublic() {

@@ -11,8 +11,9 @@ import (
 	"shoal/internal/sys/narrow"
 )
 
-// Merge returns what remains of the server's setting after a board's change from old to next has
-// lost a conflict with it. That is the zero value if the setting is removed.
+// Merge simulates a conflict: an offline board has changed a setting from old to next, while the
+// server has stored the value server. The server's value wins, minus whatever the board's change
+// withdraws. Merge returns the result, which is the zero value if the setting is removed.
 func Merge[T any](tb testing.TB, d *streamconfig.Declaration, old, next, server T) (merged T) {
 	tb.Helper()
 	oldJSON, oldErr := json.Marshal(old)
