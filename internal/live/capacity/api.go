@@ -17,7 +17,8 @@ type Uplink struct {
 	InternetOnly bool  `json:"internetOnly,omitempty" narrow:"none" doc:"The bit rate is the speed of the Internet line. Viewers on the local network are neither counted nor refused."`
 }
 
-// UplinkDeclaration declares which values of the setting are narrower.
+// UplinkDeclaration tells package siteconfig which values of the setting publish less ("are
+// narrower"). The narrow tags of Uplink say that none does.
 var UplinkDeclaration = siteconfig.Declare[Uplink](uplinkSetting)
 
 // Report describes one node's budgets and their use.

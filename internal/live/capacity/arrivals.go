@@ -10,7 +10,7 @@ const recentArrivals = 16
 type arrivals struct {
 	count           int    // at most recentArrivals
 	proxied         uint16 // one bit per guest, set if it came through a proxy; bit 0 is the latest
-	isLatestOutside bool
+	isLatestOutside bool   // the latest guest has an address on the Internet
 }
 
 func (a *arrivals) add(v Viewer) {
@@ -25,10 +25,10 @@ func (a *arrivals) add(v Viewer) {
 	a.isLatestOutside = v.Outside
 }
 
-// NeedsBudget reports whether the owner should set an uplink budget. That is the case if at least
-// half of the latest guests came through a proxy and no budget applies: the node cannot measure its
-// Internet line behind a proxy, so nothing keeps the audience from overfilling it. Fewer such
-// guests prove nothing, because the proxy may be their own.
+// NeedsBudget reports whether the owner should set an uplink budget. The node cannot measure its
+// Internet line behind a proxy, so without a budget nothing keeps the audience from overfilling the
+// line. The node is taken to be behind a proxy if at least half of the latest guests came through
+// one. A smaller share proves nothing, because a guest may use a proxy of their own.
 func (l *Limiter) NeedsBudget() bool {
 	l.mu.Lock()
 	defer l.mu.Unlock()
@@ -37,6 +37,6 @@ func (l *Limiter) NeedsBudget() bool {
 	// The line speed that the owner has entered limits only viewers on the Internet. Guests behind
 	// an untrusted proxy seem to be local, so it counts only if the latest guest was seen as outside.
 	hasBudget := l.status.UplinkBudget > 0 || l.line.Entered > 0 && l.arrivals.isLatestOutside
-	_, isLifted := l.lifts[UplinkLimit]
+	_, isLifted := l.lifts[UplinkLimit] // a budget is set, but Lift has suspended it
 	return isBehindProxy && !hasBudget && !isLifted
 }

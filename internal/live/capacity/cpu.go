@@ -74,13 +74,14 @@ func (l *Limiter) HasSpareCPU() bool {
 	return l.cpu.hasSpare()
 }
 
-// ReserveCPU admits a WHEP or WebTransport session, which must call release when it ends. The
-// argument is true if the client can use a cheaper transport instead.
+// ReserveCPU admits a WHEP or WebTransport session, which must call release when it ends.
+// hasAlternative is true if the client can use a cheaper transport instead.
 func (l *Limiter) ReserveCPU(hasAlternative bool) (release func(), ok bool) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	b := &l.cpu
-	if !b.hasSpare() && (hasAlternative || b.load >= overloadLevel && b.sessions >= overloadSessions) {
+	isOverloaded := b.load >= overloadLevel && b.sessions >= overloadSessions
+	if !b.hasSpare() && (hasAlternative || isOverloaded) {
 		return nil, false
 	}
 	b.sessions++

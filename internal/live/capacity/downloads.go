@@ -12,8 +12,9 @@ import (
 // minViewerBitRate is the traffic below which nobody is taken to be watching or listening.
 const minViewerBitRate = 32_000
 
-// downloads tracks the responses that take whatever bandwidth there is. Each counts as one viewer
-// of its video, because it may be played as it arrives. Beyond that, they get what viewers leave.
+// downloads tracks the responses that would take all available bandwidth. A download may be played
+// as it arrives, so it is entitled to its video's bit rate, like one viewer. Beyond that, downloads
+// get only the bandwidth that viewers leave.
 type downloads struct {
 	sent     atomic.Int64 // the part of Limiter.Sent that went to downloads
 	bitRates atomic.Int64 // the sum over the running downloads' videos
@@ -26,27 +27,28 @@ func (l *Limiter) viewerRate() int64 {
 	return max(0, l.uplink.expectedRate()-l.downloads.meter.rate)
 }
 
-// committedRate returns the bit rate that a new viewer cannot have. The caller holds mu.
+// committedRate returns the bit rate that a new viewer cannot have: the viewers' traffic, plus the
+// downloads' traffic up to their videos' bit rates. The caller holds mu.
 func (l *Limiter) committedRate() int64 {
 	return l.viewerRate() + min(l.downloads.meter.rate, l.downloads.bitRates.Load())
 }
 
-// downloadBudget returns the lower of the uplink's and the hall's budget, or 0 if there is neither.
-// The caller holds mu.
+// downloadBudget returns the lower of the budgets for the uplink and for the hall (the local
+// network), or 0 if there is neither. The caller holds mu.
 func (l *Limiter) downloadBudget() int64 {
 	uplink, hall := l.status.UplinkBudget, l.o.Hall()
 	// The minimum is 0 if a budget is missing, and cmp.Or then picks the other one.
 	return cmp.Or(min(uplink, hall), uplink, hall)
 }
 
-// updateDownloadRate gives downloads the rest of the budget. Without viewers they are not slowed,
-// because they may be on the local network. The caller holds mu.
+// updateDownloadRate gives downloads the part of the budget that viewers leave. While there are no
+// viewers, downloads are not slowed, because they may be on the local network. The caller holds mu.
 func (l *Limiter) updateDownloadRate() {
-	budget, viewers := l.downloadBudget(), l.viewerRate()
+	budget, viewerRate := l.downloadBudget(), l.viewerRate()
 	var limit int64 // 0 means no limit
-	if budget > 0 && viewers >= minViewerBitRate {
+	if budget > 0 && viewerRate >= minViewerBitRate {
 		// Even if viewers leave nothing, each download may run at the bit rate of its video.
-		limit = max(budget-viewers, l.downloads.bitRates.Load(), minViewerBitRate)
+		limit = max(budget-viewerRate, l.downloads.bitRates.Load(), minViewerBitRate)
 	}
 	l.downloads.pacer.setBitRate(limit)
 }

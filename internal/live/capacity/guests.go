@@ -8,11 +8,12 @@ import (
 // arrivalTimeout is how long an admitted guest holds a place without being counted as watching.
 const arrivalTimeout = 15 * time.Second
 
-// guests tracks the viewers who are not crew, in the hall or on the whole node.
+// guests tracks the viewers who are not crew, either on the local network or on the whole node.
 //
-// Pages report that they are watching, but players such as VLC and downloads do not. Such uncounted
-// guests are taken to be present until the traffic has returned to its level before they came.
-// Traffic alone would not do, because it includes the crew's previews, page loads and restreams.
+// A guest is "counted" once their page reports that they are watching. Players such as VLC and
+// downloads never report. Such "uncounted" guests are taken to be present until the traffic has
+// returned to its level before they came. Traffic alone cannot show whether there are guests,
+// because it includes the crew's previews, page loads and restreams.
 type guests struct {
 	watching int
 	arriving []time.Time // when those who are not yet counted were admitted, oldest first
@@ -22,18 +23,19 @@ type guests struct {
 	bitRate      int64 // of the latest guest's video
 }
 
-// sample lets each newly counted guest replace one who was arriving. The rate is the current traffic.
+// sample updates g from the number of counted guests and the current traffic, in bit/s. Each newly
+// counted guest is removed from the arriving ones.
 func (g *guests) sample(watching int, rate int64, now time.Time) {
 	arrived := min(max(0, watching-g.watching), len(g.arriving))
 	g.watching = watching
 	g.arriving = g.arriving[arrived:]
 
-	expected := len(g.arriving)
+	beforeTimeout := len(g.arriving)
 	g.arriving = slices.DeleteFunc(g.arriving, func(admitted time.Time) bool {
 		return now.Sub(admitted) > arrivalTimeout
 	})
 	// A guest who was admitted but never reported is probably using a player that does not report.
-	if len(g.arriving) < expected {
+	if len(g.arriving) < beforeTimeout {
 		g.hasUncounted = true
 	}
 	// The uncounted guests have left once the traffic is within half a viewer's bit rate of its

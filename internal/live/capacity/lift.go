@@ -12,9 +12,10 @@ type lift struct {
 	bitRate int64 // of the setting that is suspended; 0 for the measured line
 }
 
-// Lift makes a limit refuse and slow nobody on this node until a stream's broadcast ends, or the node restarts.
-// A lifted uplink budget or entered speed also returns when its value changes. Lift has no effect on
-// the other kinds.
+// Lift suspends a limit on this node, so that it neither refuses nor slows anyone. The lift ends
+// with the stream's broadcast, or when the node restarts. The lift of an UplinkLimit or an
+// EnteredLine also ends when that setting changes; see unlessLifted. Apart from these two kinds,
+// only a MeasuredLine can be lifted.
 func (l *Limiter) Lift(kind Kind, stream media.LiveID) {
 	l.mu.Lock()
 	defer l.mu.Unlock()

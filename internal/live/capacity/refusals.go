@@ -17,8 +17,8 @@ const (
 // refusals counts the people whom each limit has refused, however often they retry. It keeps only
 // hashes, whose seed is lost when the process ends.
 //
-// Many people can share an address, so each page that shows "The server is full" counts. An address
-// without such a page, as that of a media player or a download, counts as one person.
+// Many people can share an address, so each open page that shows "The server is full" counts as one
+// person. A media player or a download has no such page, so its address counts as one person.
 type refusals struct {
 	seed maphash.Seed
 
@@ -29,8 +29,8 @@ type refusals struct {
 
 type refusal struct {
 	kind    Kind
-	address uint64
-	page    uint64 // 0 for a request for media
+	address uint64 // hash of the IP address
+	page    uint64 // hash of the page's ID; 0 for a request for media
 }
 
 func newRefusals() *refusals {

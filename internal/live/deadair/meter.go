@@ -23,7 +23,7 @@ const (
 	// Both channels are kept, because a downmix could make them cancel each other out.
 	sampleRate, channels = 16000, 2
 	blockDuration        = 100 * time.Millisecond
-	blockBytes           = 2 * channels * sampleRate / int(time.Second/blockDuration)
+	blockBytes           = 2 * channels * sampleRate / int(time.Second/blockDuration) // 2 bytes per sample
 
 	measureTimeout = 15 * time.Second
 )
@@ -97,7 +97,7 @@ func (w *levelWriter) Write(p []byte) (int, error) {
 // audible compares each channel's standard deviation with the threshold, so that the DC offset of a
 // cheap sound card does not count as sound.
 func audible(block []byte) bool {
-	const n = int64(blockBytes / 2 / channels)
+	const n = int64(blockBytes / 2 / channels) // samples per channel
 	var sum, squares [channels]int64
 	for i := range len(block) / 2 {
 		v := int64(int16(binary.LittleEndian.Uint16(block[2*i:])))

@@ -22,7 +22,8 @@ func (m Meter) Silent(ctx context.Context, hub *live.Hub, id media.LiveID, span 
 	return err == nil && level.TrailingSilence >= span
 }
 
-// Audible reports whether MP3 or ADTS frames contain sound, or cannot be measured.
+// Audible reports whether MP3 or ADTS frames contain sound. Frames that cannot be measured count as
+// audible.
 func (m Meter) Audible(ctx context.Context, frames []byte) bool {
 	format := "mp3"
 	// Detect the format, and skip decoding if an MP3 frame is clearly loud.

@@ -10,19 +10,22 @@ import (
 	"shoal/internal/media"
 )
 
-// maxDelayedSessions bounds the sessions of a stream whose recordings its backlog can read.
+// A stream's backlog is the media that waits for its safety delay to pass. A session is one
+// recording of a broadcast. maxDelayedSessions is how many of a stream's latest sessions
+// ReadSegment searches for that media.
 const maxDelayedSessions = 8
 
-// MaxBytes divides a third of the memory budget among the delayed streams in memory. Languages are
-// too small to count.
+// MaxBytes returns one stream's share of memory for its backlog. A third of the memory budget is
+// divided among the delayed streams that are in memory. The audio of interpreted languages is too
+// small to count.
 func (d *Delays) MaxBytes() int64 {
 	delayed := slices.DeleteFunc(d.opts.Hub.Streams(), func(s *live.Stream) bool { return d.settings.get(s.ID()) == 0 })
 	return d.opts.Memory / 3 / int64(max(1, len(delayed)))
 }
 
-// Describe implements peer.Delays. It returns a local broadcast's notes, and whether its recording
-// covers the delay. It also remembers the broadcast's session, so that ReadSegment can find that
-// recording.
+// Describe implements peer.Delays. It returns a local broadcast's notes (its break, privacy and
+// title), and whether its recording covers the delay. It also remembers the broadcast's session, so
+// that ReadSegment can find that recording.
 func (d *Delays) Describe(ctx context.Context, id media.LiveID) (notes live.Notes, recorded bool) {
 	if e, err := d.opts.Catalog.Event(ctx, string(id)); err == nil {
 		notes.OnBreak, notes.BreakMessage = e.Paused, e.BreakMessage
@@ -38,8 +41,9 @@ func (d *Delays) Describe(ctx context.Context, id media.LiveID) (notes live.Note
 	return notes, isRecording && (s.Keep == 0 || s.Keep >= 2*d.Setting(id))
 }
 
-// rememberSession notes a session whose media is in a stream's backlog. A backlog spans rollovers and
-// broadcasts, which the catalog does not know of without quorum.
+// rememberSession adds a session to the front of a stream's recent sessions. A backlog can span
+// several sessions, because a new one begins with each broadcast, and when a long recording is
+// split. The list is kept here because the catalog does not learn of new sessions without quorum.
 func (d *Delays) rememberSession(id media.LiveID, session string) {
 	known := d.recentSessions(id)
 	if session == "" || slices.Contains(known, session) {

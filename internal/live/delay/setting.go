@@ -20,7 +20,8 @@ type setting struct {
 	Seconds int64 `json:"seconds" narrow:"higher" rule:"required,min=30,max=120" doc:"How far viewers outside the venue are behind the hall."`
 }
 
-// Declaration declares that a longer delay is narrower, and that none is the widest.
+// Declaration declares that a longer delay publishes less ("is narrower"), and that a stream
+// without a delay publishes the most.
 var Declaration = &streamconfig.Declaration{Name: settingName, Rules: narrow.RulesOf[setting](), Restricts: true}
 
 // Routes returns the routes of the setting.
@@ -29,8 +30,8 @@ func Routes(lives *broadcast.Lives) api.Routes {
 		Name: settingName, Summary: "safety delay, which applies from the next broadcast", Grant: api.NoGrant,
 		Since: state.CommandSet040,
 		Save: func(_ context.Context, r api.SettingRequest, in setting, old *setting) (setting, error) {
-			// If the delay were turned on during a broadcast, viewers would have to wait for all of
-			// it.
+			// If the delay were turned on during a broadcast, playback would stop for the length of
+			// the delay.
 			if s, _ := lives.Get(r.Video.LiveID()); s.State.IsOpen() && old == nil {
 				return in, api.CodeErrorf(http.StatusConflict, "delay_while_live",
 					"A safety delay cannot be turned on during a broadcast. End the stream first.")

@@ -6,7 +6,8 @@ import (
 	"time"
 )
 
-// watchTimeout is how long a request for its status keeps a dormant job running.
+// A job is dormant while it is not needed, such as the pull of a scheduled stream between its
+// events. watchTimeout is how long a request for its status keeps such a job running anyway.
 const watchTimeout = time.Minute
 
 // isDormant reports whether a plan's jobs may stay stopped: Options.Dormant reports that they are

@@ -19,9 +19,9 @@ var errWithdrawn = errors.New("the job's setting has changed, or waits for revie
 // A job's setting may hold a "grant": a key, link or address that gives access or receives data.
 // The job must not run while that grant waits for an administrator's review (see package grants).
 //
-// The settings and the waiting grants come from the same transaction. A revoked grant no longer
-// waits, so an older setting together with a newer list of waiting grants would allow what neither
-// state did.
+// The settings and the waiting grants must come from the same transaction. Suppose that a waiting
+// grant is revoked, which removes it from both. The old setting with the new list of waiting grants
+// would then look like an approved grant.
 type snapshot struct {
 	index   uint64
 	entries []streamconfig.Entry
@@ -53,19 +53,20 @@ func (s *Supervisor) current(ctx context.Context) (*snapshot, error) {
 	} else {
 		next.plans = s.decode(next.entries)
 	}
-	s.latest.CompareAndSwap(last, next) // if another goroutine was faster, the next call compares its index
+	s.latest.CompareAndSwap(last, next) // may lose a race, which is harmless: each call checks the index
 	return next, nil
 }
 
 // awaitsReview reports whether one of a plan's jobs must not run yet, because its grant waits for
-// review.
+// review. A plan is a decoded setting, and part names one of the jobs that it requires.
 func (p plan) awaitsReview(waiting grants.Waiting, part string) bool {
 	return p.grants != nil && waiting.Has(p.grants.Name, string(p.Stream), part)
 }
 
 // Authorize returns nil if the current replicated state still calls for the job. A job must call it
-// each time it sends something, after it has obtained the data. The supervisor alone would stop the
-// job too late, because the change that withdraws a job can also be the one that lets media reach it.
+// each time it sends something, after it has obtained the data. The supervisor also stops a
+// withdrawn job, but only after a moment. That could be too late, because a single change of the
+// state can both withdraw a job and let media reach it.
 //
 // If the job is withdrawn, Authorize also cancels its context. It is cheap while the state is
 // unchanged. A Job that no Supervisor has started is always authorized.

@@ -22,8 +22,9 @@ func UsesTS(r media.RenditionID, codecs string) bool {
 	return r == media.Main && codecs == mp3
 }
 
-// DerivedName is the name of a file in a playlist without parts. The file is either the stored file
-// that Name identifies, or a file that is generated from that segment:
+// DerivedName is the name of a file in a classic playlist, which is one without low-latency parts.
+// The file is either the stored file that Name identifies, or a file that is generated from that
+// segment. A filler is a generated segment that keeps players going while the encoder is absent.
 //
 //	main-7-123.ts      segment 123 as MPEG-TS
 //	main-7-123_4.mp4   the fourth filler of the break after segment 123

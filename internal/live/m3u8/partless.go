@@ -68,18 +68,18 @@ func AppendPartless(dst []byte, p *PartlessPlaylist) []byte {
 // appendHeader appends the tags that describe the whole playlist.
 func (p *PartlessPlaylist) appendHeader(dst []byte) []byte {
 	// EXT-X-MAP needs version 6 and EXT-X-GAP version 8 (Apple, "About the EXT-X-VERSION tag").
-	// Players reject versions that they do not know, so declare the lowest possible (the draft,
-	// section 6.2.1).
+	// Players reject versions that they do not know, so declare the lowest possible (HLS 2nd
+	// edition draft, section 6.2.1).
 	version, target := 6, live.TargetDuration
 	allIndependent := true
 	for _, s := range p.Segments {
-		if isGap(s.Segment) || s.Dropped() {
+		if isGap(s.Segment) || s.Dropped() { // listed with EXT-X-GAP
 			version = 8
 		} else if !s.Independent {
 			allIndependent = false
 		}
 		target = max(target, s.Target)
-		if s.Count > 1 {
+		if s.Count > 1 { // merged from several segments, so it may exceed the target
 			target = max(target, s.Duration.Round(time.Second))
 		}
 	}

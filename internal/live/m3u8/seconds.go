@@ -22,12 +22,13 @@ func appendSeconds(dst []byte, d time.Duration) []byte {
 	}
 }
 
-// appendPartHoldBack appends PART-HOLD-BACK, rounded up to milliseconds. It must be at least three
-// times the part target (the draft, section 4.4.3.8), even in a player's floating-point arithmetic,
-// where 3.15 is less than 3 * 1.05.
+// appendPartHoldBack appends d as the value of PART-HOLD-BACK, rounded up to milliseconds. The
+// value must be at least three times the part target (HLS 2nd edition draft, section 4.4.3.8).
 func appendPartHoldBack(dst []byte, d, target time.Duration) []byte {
 	d = max(d, 3*target)
 	millis := int64((d + time.Millisecond - 1) / time.Millisecond)
+	// Repeat the comparison in a player's floating-point arithmetic, where 3.15 is less than 3 *
+	// 1.05.
 	if float64(millis)/1e3 < 3*(float64(target/time.Microsecond)/1e6) {
 		millis++
 	}

@@ -25,7 +25,7 @@ type Setting struct {
 	Mono   bool   `json:"mono" narrow:"none" doc:"Play a mix of both channels on each side."`
 }
 
-// promise is the check that the sound card plays the stream.
+// promise defines the health check that reports whether the sound card plays the stream.
 var promise = &jobs.Promise{
 	Check:    "sound_output",
 	Failed:   jobs.NewReason("sound_output_failed", false),  // an error

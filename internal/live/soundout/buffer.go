@@ -16,12 +16,14 @@ const (
 	correctionSeconds = 200
 	// maxCorrection limits the change of speed to a thirtieth of a semitone.
 	maxCorrection = 0.002
-	// minHeadroom is how far the level may at least exceed its target before audio is skipped.
+	// Audio is skipped if the level exceeds the target by more than the headroom. The headroom
+	// equals the target, but is at least minHeadroom.
 	minHeadroom = 2 * time.Second
 )
 
-// buffer holds decoded audio between the source's clock and the card's. It keeps its level at a
-// target by playing slightly faster or slower. It is safe for concurrent use.
+// buffer holds decoded audio between the source's clock and the card's. Its level is the amount of
+// audio that it holds. It keeps the level at a target by playing slightly faster or slower. It is
+// safe for concurrent use.
 type buffer struct {
 	rate          int // frames per second
 	target, limit int // levels, in frames
@@ -73,8 +75,9 @@ func (b *buffer) read(out []alsa.Frame) bool {
 	return b.playing
 }
 
-// refilled reports whether playback can start. It also starts if audio has waited for the target's
-// duration, so that the end of one broadcast is not kept for the next.
+// refilled updates the waiting time and the level, and reports whether playback can start. Playback
+// starts once the level reaches the target. It also starts if less audio has waited for the
+// target's duration, so that the end of one broadcast is not kept for the next.
 func (b *buffer) refilled(elapsedFrames int) bool {
 	if len(b.frames) > 0 {
 		b.waited += elapsedFrames

@@ -10,7 +10,8 @@ type storedSetting struct {
 	AddedBy int64 `json:"addedBy,omitempty" narrow:"none"` // ID of the user who saved the setting
 }
 
-// Declaration declares which values of the setting are narrower.
+// Declaration tells package streamconfig which values of the setting publish less ("are narrower").
+// It reads that from the narrow tags of the fields.
 var Declaration = streamconfig.Declare[storedSetting](settingName)
 
 // Grants declares the sound cards that play streams. A grant is anything that gives access or

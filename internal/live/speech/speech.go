@@ -1,8 +1,9 @@
 // Package speech decides whether an interpreter or a captioner has missed any of a stream's speech.
 //
-// They may be connected to any node. The stream's ingest node therefore adds the length of the current
-// silence to the result of its source, which all nodes can read without waiting. No audio is decoded, so
-// anything but digital silence counts as speech.
+// Those people may be connected to any node, but only the stream's ingest node sees its audio. That
+// node therefore adds the length of the current silence to the health result for the stream's
+// encoder. All nodes can read such results without waiting. No audio is decoded, so anything but
+// digital silence counts as speech.
 package speech
 
 import (
@@ -20,7 +21,8 @@ const (
 	silenceKey = "silentSeconds"
 	// minPause is the shortest silence that counts as a pause.
 	minPause = 2 * time.Second
-	// maxLead is how long before a pause someone may have stopped. It includes the age of the result.
+	// A person who stopped less than maxLead before a pause began has missed nothing. maxLead also
+	// allows for the age of the health result.
 	maxLead = 8 * time.Second
 )
 
@@ -37,7 +39,8 @@ func NewReason(code string, isWarning bool) *health.Reason {
 	}
 }
 
-// Annotate adds the length of a broadcast's silence to the result of its source, if it has an encoder.
+// Annotate adds the length of a broadcast's silence to r, the health result for its encoder. It
+// returns r unchanged if no encoder is sending.
 func Annotate(r health.Result, s *broadcast.Status) health.Result {
 	if s.State != broadcast.Running || s.Fallback {
 		return r
@@ -66,8 +69,9 @@ type Detector struct {
 	Program Program
 }
 
-// IsMissed reports whether someone who has not been heard for the given time is missing a stream's speech.
-// That is not so during a break, between talks, without an encoder, or in a silence that began as they
+// IsMissed reports whether a person who has not been heard for the given time is missing a stream's
+// speech. Nothing is missed during a break or without an encoder, because Annotate then reports no
+// silence. Nor is anything missed between talks, or in a pause that began about when the person
 // stopped.
 func (d Detector) IsMissed(ctx context.Context, id media.LiveID, unheard time.Duration) bool {
 	silence, hasEncoder := d.silence(id)

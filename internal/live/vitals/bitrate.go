@@ -39,7 +39,9 @@ func (s *secondRing) rate(n, runStart int64) float64 {
 }
 
 // mediaTime returns the media time at the end of second n, in milliseconds from an arbitrary
-// origin. Media time does not advance while nothing arrives, and is unknown before the run began.
+// origin. That is the real time plus the lead, which is how far media time is ahead of real time.
+// If nothing arrived in second n, the latest earlier second with media is used. Media time is
+// unknown before runStart, the second in which the current run of continuous timestamps began.
 func (s *secondRing) mediaTime(n, runStart int64) (ms int64, ok bool) {
 	for ; n >= runStart && n > s.currentSecond-chartSpan; n-- {
 		if lead := s.at(n).leadMillis; lead != noLead {
@@ -51,12 +53,12 @@ func (s *secondRing) mediaTime(n, runStart int64) (ms int64, ok bool) {
 
 // collapseDetector detects a collapse of the bit rate.
 type collapseDetector struct {
-	usual float64 // the rate before the collapse; 0 if there is none
+	usual float64 // the rate before the current collapse; 0 while there is no collapse
 	since int64   // the second in which it collapsed
 }
 
 // update reports whether the bit rate has collapsed as of the current second, and returns the
-// current and usual rates. The last argument is the first whole second since the encoder connected.
+// current and usual rates. firstSecond is the first whole second since the encoder connected.
 func (d *collapseDetector) update(s *secondRing, firstSecond int64) (low bool, actual, usual float64) {
 	actual = float64(s.sum(collapseSpan).bytes) * 8 / collapseSpan
 	// During a collapse, compare with the rate from before it, until the low rate becomes the norm.

@@ -21,11 +21,11 @@ func (m *Monitor) ReportChecks(c Checked, at time.Time) {
 	c.Findings = slices.Clone(c.Findings)
 	for i := range c.Findings {
 		f := &c.Findings[i]
-		// A new finding counts as one occurrence, and includes the seconds since it began. One that
-		// the previous call also had only adds this second.
+		// A new finding counts as one occurrence, and includes the seconds since it began. A
+		// finding that the previous call also had keeps its start, and adds only this second.
 		p := Problem{Count: 1, Seconds: 1 + int(at.Sub(f.Since)/time.Second)}
 		if j := slices.IndexFunc(m.checked.Findings, func(old Finding) bool { return old.Code == f.Code }); j >= 0 {
-			f.Since = m.checked.Findings[j].Since // it continues
+			f.Since = m.checked.Findings[j].Since
 			p = Problem{Seconds: 1}
 		}
 		p.Finding = *f
@@ -41,10 +41,11 @@ func (m *Monitor) addChecked(r *Report, at time.Time) {
 	if m.checkedAt.IsZero() {
 		return
 	}
-	if silence := at.Sub(m.checkedAt); silence > checkTimeout {
+	if age := at.Sub(m.checkedAt); age > checkTimeout {
 		r.Findings = append(r.Findings, Finding{Code: HealthUnknown, Severity: Warning, Since: m.checkedAt, Values: map[string]float64{}})
 	}
 }
 
-// checkTimeout is how long the outcome of the checks counts.
+// checkTimeout is how long ReportChecks may go uncalled before a report warns that the health is
+// unknown.
 const checkTimeout = 20 * time.Second

@@ -17,8 +17,8 @@ const (
 	IngestLost        = "ingest_lost"         // none
 )
 
-// Freezing is a finding once it affects this many viewers and this share of the audience. Fewer
-// viewers probably have poor connections of their own.
+// Frozen playback becomes a finding once it affects both this many viewers and this share of the
+// audience. If fewer are affected, their own connections are probably poor.
 const minFreezing, minFreezingPercent = 3, 20
 
 // Reception is how much of a stream arrives.
@@ -53,7 +53,7 @@ type Delivery struct {
 	Internet          *Internet // nil without a public server; immutable
 	Viewers, Freezing int
 	DeadAir           bool // the decoded audio has been silent for too long
-	IngestLost        bool // this node holds the broadcast open for an unreachable one
+	IngestLost        bool // the ingest node is unreachable, and this node keeps the broadcast open
 }
 
 // Observe records the state of delivery, which applies until the next call.
@@ -88,7 +88,8 @@ func (m *Monitor) checkDelivery() {
 	share := min(100, percent(d.Freezing, d.Viewers))
 	m.evaluate(viewersFreezing, d.Freezing >= minFreezing && share >= minFreezingPercent, float64(d.Freezing), share)
 	m.evaluate(ingestLost, d.IngestLost)
-	if !m.connected { // a fallback can be silent too
+	// Without an encoder, a stored video may play as the fallback, and it can be silent too.
+	if !m.connected {
 		const isLong = 1 // dead air has lasted too long to be a pause
 		m.evaluate(audioSilent, d.DeadAir, isLong)
 	}

@@ -156,7 +156,7 @@ var rules = [ruleCount]rule{
 	frameRateVariable: {FrameRateVariable, 5, 10, []string{"rate", "percent"}, always(Warning)},
 	framesMissing:     {FramesMissing, 1, 10, []string{"count", "percent"}, always(Warning)},
 	noVideo: {NoVideo, 1, 3, []string{"expected"}, func(v [3]float64) Severity {
-		if v[0] == 0 {
+		if v[0] == 0 { // no video is expected
 			return Info
 		}
 		return Error
@@ -168,7 +168,7 @@ var rules = [ruleCount]rule{
 		clearAfter: 3,
 		values:     []string{"long"},
 		severity: func(v [3]float64) Severity {
-			if v[0] == 0 {
+			if v[0] == 0 { // short enough to be a pause
 				return Info
 			}
 			return Warning
@@ -182,9 +182,9 @@ var rules = [ruleCount]rule{
 	bitRateNearLimit: {BitRateNearLimit, 3, 5, []string{"actual", "limit"}, always(Info)},
 	bitRateCollapsed: {BitRateCollapsed, 1, 5, []string{"actual", "usual", "late"}, func(v [3]float64) Severity {
 		switch {
-		case v[0] == 0:
+		case v[0] == 0: // nothing arrives
 			return Error
-		case v[2] != 0:
+		case v[2] != 0: // frames are late
 			return Warning
 		}
 		return Info
@@ -202,7 +202,7 @@ var rules = [ruleCount]rule{
 	audioUnreadable:     {AudioUnreadable, 1, 3, nil, always(Error)},
 	trackMisaligned:     {TrackMisaligned, 1, 3, nil, always(Warning)},
 	audioMissing: {AudioMissing, 1, 1, []string{"video"}, func(v [3]float64) Severity {
-		if v[0] == 0 {
+		if v[0] == 0 { // there is no video either
 			return Error
 		}
 		return Warning
@@ -261,7 +261,7 @@ func Codes() []string {
 
 // condition is the state of a rule.
 type condition struct {
-	active  bool
+	active  bool          // the finding is raised
 	counted bool          // the history has counted this occurrence
 	streak  int           // consecutive seconds that disagreed with active
 	since   time.Duration // when the condition started to hold
@@ -281,7 +281,9 @@ func (c *condition) update(r *rule, holds bool, now time.Duration, values ...flo
 		c.since = now
 	}
 	c.streak++
-	if holds && c.streak >= r.raiseAfter || !holds && c.streak >= r.clearAfter {
+	raises := holds && c.streak >= r.raiseAfter
+	clears := !holds && c.streak >= r.clearAfter
+	if raises || clears {
 		c.active, c.streak, c.counted = holds, 0, false
 	}
 }

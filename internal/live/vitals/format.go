@@ -19,7 +19,7 @@ const (
 type formatState struct {
 	announced Announcement
 	chroma    string
-	intervals [2]time.Duration // between the arrivals of the last three frames
+	intervals [2]time.Duration // between the arrivals of the last three frames, latest first
 
 	// Each of these is the time until which the problem is reported.
 	openGOPUntil, unreadableVideoUntil, unreadableAudioUntil, misalignedUntil time.Duration
@@ -79,11 +79,12 @@ func (m *Monitor) observeFormat(u *media.Unit) {
 	if m.timing.started {
 		f.intervals = [2]time.Duration{m.now - r.lastVideoAt, f.intervals[0]}
 	}
-	// A GOP is open if frames that follow its non-IDR keyframe are presented before it. Intra
-	// refresh has recovery points too, but no such frames.
+	// Decoding can start at an IDR frame or at a recovery point. A GOP is open if frames that
+	// follow its recovery point are presented before that point. Intra refresh has recovery points
+	// too, but no such frames.
 	switch {
 	case u.Independent():
-		r.recovering, r.recoveryPTS = !u.Key, u.PTS
+		r.recovering, r.recoveryPTS = !u.Key, u.PTS // Key is set only for an IDR frame
 	case r.recovering && u.PTS < r.recoveryPTS:
 		f.openGOPUntil = m.now + openGOPSpan
 	}

@@ -11,8 +11,9 @@ const (
 	NodeRestarted = "node_restarted"
 )
 
-// Problem is a warning or error that has occurred. Its Finding describes the latest of its most
-// severe occurrences, except for Since, which is when it last began.
+// Problem is a warning or error that has occurred Count times. Its Finding has the highest severity
+// so far, with the values of the latest occurrence of that severity. Since is when the problem last
+// began, at any severity.
 type Problem struct {
 	Finding
 	Count   int
@@ -85,8 +86,9 @@ func (m *Monitor) endOutage() {
 func (m *Monitor) updateHistory() {
 	for i := range ruleCount {
 		c := &m.conditions[i]
-		// An active condition with a streak no longer holds, and is about to be cleared. Reconnects
-		// are skipped because Disconnected already adds each lost connection to the history.
+		// An active condition is a raised finding. Its streak counts the seconds for which it has
+		// no longer held, so one with a streak is about to be cleared. Reconnects are skipped
+		// because Disconnected already adds each lost connection to the history.
 		if !c.active || c.streak > 0 || i == encoderReconnecting || rules[i].severity(c.values) == Info {
 			continue
 		}

@@ -82,7 +82,10 @@ func (m *Monitor) RejectionText() string {
 // attempt is reported only for keyInUseSpan, and only while the first encoder is connected.
 func (m *Monitor) rejections(at time.Time) []Finding {
 	f := m.rejection
-	if f.Code == "" || f.Code == RejectedKeyInUse && (!m.connected || at.Sub(f.Since) > keyInUseSpan) {
+	if f.Code == "" {
+		return nil
+	}
+	if f.Code == RejectedKeyInUse && (!m.connected || at.Sub(f.Since) > keyInUseSpan) {
 		return nil
 	}
 	return []Finding{f}

@@ -183,7 +183,8 @@ var findingTexts = []findingText{
 	{IngestLost, nil, "The node that receives the stream is unreachable from another node. Check its power and Internet connection."},
 }
 
-// HealthUnknown is reported in place of a Monitor's findings if its node cannot be asked.
+// HealthUnknown is the code that replaces a Monitor's findings if the Monitor's node cannot be
+// asked.
 const HealthUnknown = "health_unknown"
 
 const healthUnknownText = "Stream health is unknown, " +
@@ -239,7 +240,7 @@ func Text(f Finding) string {
 			break
 		}
 	}
-	if template == f.Text { // it may quote a user's text, which has no placeholders
+	if template == f.Text { // a finding's own text may quote a user, so braces in it are not placeholders
 		return template
 	}
 	pairs := []string{"{format}", cmp.Or(f.Format, "unknown")}

@@ -17,8 +17,8 @@ const (
 	breakTimeout = 300 * time.Millisecond
 )
 
-// breakCache caches, by broadcast UUID, whether the ingest node reports the broadcast as
-// interrupted.
+// breakCache caches whether a broadcast's ingest node reports it as interrupted. The key is the
+// broadcast's session UUID.
 type breakCache struct {
 	mu      sync.Mutex
 	entries map[string]breakEntry

@@ -13,21 +13,22 @@ import (
 
 const (
 	positionRequest = "position"
-	// transitTime is how long media can take from the microphone to a stream's window.
+	// transitTime is how long media can take from the microphone to the ingest node's segments.
 	transitTime = time.Second
 	// keyframeTimeout covers a keyframe interval of 10 s and the segments around it.
 	keyframeTimeout      = 14 * time.Second
 	keyframePollInterval = 200 * time.Millisecond
 )
 
-// AwaitCut returns a segment from which a broadcast has only media that arrived after the call. While
-// media arrives, it waits until that is a complete segment that starts with a keyframe, so that players
-// can do without the earlier ones. isLive is false if the stream has no broadcast. The error is
-// broadcast.ErrUnconfirmed if the ingest node cannot be asked.
+// AwaitCut returns the number of a segment from which a broadcast has only media that arrived after
+// the call. While media arrives, AwaitCut waits for a complete segment that starts with a keyframe,
+// so that players need no earlier segment. isLive is false if the stream has no broadcast. The
+// error is broadcast.ErrUnconfirmed if the ingest node cannot be asked.
 func (ctl *Controller) AwaitCut(ctx context.Context, id media.LiveID) (segment uint64, isLive bool, err error) {
 	start, err := ctl.position(ctx, id)
-	// Current < Next means that media is arriving. Wait for what is still on its way from the
-	// encoder, because it also predates the call.
+	// Current is the first segment that can still receive media, and Next is the first empty one.
+	// They differ only while media arrives. In that case, wait for the media that is still on its
+	// way from the encoder, because it also predates the call.
 	if err == nil && start.Current < start.Next {
 		err = retry.Sleep(ctx, transitTime)
 		if err == nil {
