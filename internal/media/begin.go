@@ -8,7 +8,8 @@ import "time"
 type Begin struct {
 	Tracks []Track
 	// VideoExpected reports that the encoder announced video, even if its parameters have not
-	// arrived yet. It determines the part target of a new stream.
+	// arrived yet. It determines the part target (the longest duration of an LL-HLS part) of a new
+	// stream.
 	VideoExpected bool
 	// Reason tells logs and metrics why a run begins: "start", "clock", "late", "parameters"
 	// or "track".
@@ -17,8 +18,8 @@ type Begin struct {
 	// timeline of an earlier epoch.
 	NotBefore time.Duration
 	// Origin is the run's time zero on the encoder's clock, corrected for the audio's drift. The
-	// frames of additional video tracks stay on that clock, because they may arrive after their run
-	// has ended.
+	// timestamps of additional video tracks stay on the encoder's clock instead of starting at
+	// zero, because their frames may arrive after their run has ended.
 	Origin time.Duration
 }
 
@@ -36,11 +37,13 @@ type Position struct {
 	Omitted         Omitted
 }
 
-// Omitted counts the segments and discontinuities that classic (not low-latency) HLS playlists have
-// left out. The sequence numbers of those playlists are lower than the stream's own numbers by
-// these counts. The counts are not persisted, because starting again from zero only makes those
-// numbers skip ahead. Omitted also counts filler segments, which raise the sequence numbers of the
-// playlists that list them.
+// Omitted holds the counts by which the sequence numbers of classic (not low-latency) HLS playlists
+// differ from the stream's own numbers.
+//
+// Those playlists leave out some segments and discontinuities, which lowers their numbers. These
+// two counts are not persisted, because starting again from zero only makes the numbers skip ahead.
+//
+// Playlists also add filler segments while the encoder is disconnected, which raises their numbers.
 type Omitted struct {
 	// Segments counts the segments that were merged into the previous segment.
 	Segments uint64 `json:"segments,omitempty"`

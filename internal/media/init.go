@@ -27,9 +27,9 @@ type Init struct {
 
 	Tracks []Track
 	// Alternates are the renditions other than Main and AudioOnly. They share Main's segment
-	// boundaries and, if they have video, its part boundaries. A live.Stream keeps each alternate
-	// in a child stream with a separate Init. The Init of Main therefore lists no alternates, and
-	// older nodes can relay it.
+	// boundaries and, if they have video, its part boundaries. A live.Stream moves each alternate
+	// into a child stream with a separate Init. The Init that it keeps for Main then lists no
+	// alternates, so that older nodes can relay it.
 	Alternates []Rendition
 	// PartTarget and AudioPartTarget are the PART-TARGET of the main and audio-only renditions. A
 	// stream's first Init fixes them.
@@ -45,8 +45,9 @@ type Init struct {
 	// this run. A filler is a still frame with silence, which keeps players going while the encoder
 	// is absent.
 	Fillers uint64
-	// CountsFillers is false if no fillers may follow the run: it is a fallback's video, or an older
-	// release segmented it, so that the nodes could not agree on their number.
+	// CountsFillers reports that fillers may follow the run. It is false for a fallback's video. It
+	// is also false if an older release segmented the run, because the nodes could then not agree
+	// on the number of fillers.
 	CountsFillers bool
 	// Date is the wall-clock time of Start, taken from the arrival of the first unit.
 	// EXT-X-PROGRAM-DATE-TIME is computed from it.

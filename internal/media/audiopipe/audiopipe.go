@@ -84,7 +84,7 @@ func (f *Framer) Append(b, sample []byte) []byte {
 		return b
 	}
 	f.granule += opus.PacketDuration2(sample)
-	return f.appendPage(b, 0, sample)
+	return f.appendPage(b, noFlags, sample)
 }
 
 // opusHeader returns the two header pages of Ogg Opus (RFC 7845, section 5).
@@ -95,8 +95,11 @@ func (f *Framer) opusHeader(channels int) []byte {
 	head = binary.LittleEndian.AppendUint32(head, 48000)
 	pages := f.appendPage(nil, ogg.First, append(head, 0, 0, 0))
 	// The comment header has an empty vendor string and no comments.
-	return f.appendPage(pages, 0, append([]byte("OpusTags"), make([]byte, 8)...))
+	return f.appendPage(pages, noFlags, append([]byte("OpusTags"), make([]byte, 8)...))
 }
+
+// noFlags is the flags byte of every Ogg page but the first.
+const noFlags = 0
 
 func (f *Framer) appendPage(b []byte, flags byte, packet []byte) []byte {
 	const serial = 1 // identifies the logical Ogg stream, of which there is only one

@@ -12,10 +12,12 @@ var (
 	// elision matches Mac Roman's apostrophe and an accented letter, as in "l’école". The two bytes are
 	// also valid UTF-8, for an Armenian letter.
 	elision = regexp.MustCompile(`[A-Za-z]\p{Armenian}`)
-	// mixedUpSpelling matches what Mac Roman and the Windows code pages make of each other's text: capitals
-	// and punctuation inside a word, "ö" as "š", an English apostrophe as "í", and a dash as a letter.
+	// mixedUpSpelling matches the signs of Mac Roman text that was read in a Windows code page, or
+	// the reverse: capitals and punctuation inside a word, "ö" as "š", an English apostrophe as
+	// "í", and a dash as a letter.
 	mixedUpSpelling = regexp.MustCompile(`\p{Ll}[^\P{Lu}A-Z]|[^\P{Ll}a-z]\p{Lu}|\pL[^\P{Lu}A-Z]\p{Ll}|\pL[§•™„‚]\p{Ll}|i—n|[aei]–[ao]|` +
 		`(?i:[b-df-hj-np-tv-z]š[b-df-hj-np-tv-z])|[^a]í[st]$|^[ñÐÑ]$`)
+	// innerQuote matches a typographic quote or dash between two small letters.
 	innerQuote = regexp.MustCompile(`\p{Ll}[’‘“”–—]\p{Ll}`)
 )
 
@@ -27,14 +29,14 @@ func isMacRoman(raw, guessed string) bool {
 	if isUTF8 || !isLatin(sample(raw)) {
 		return false
 	}
-	mac, other := countOddWords(decodeAs(charmap.Macintosh, raw)), countOddWords(guessed)
+	oddInMac, oddInGuess := countOddWords(decodeAs(charmap.Macintosh, raw)), countOddWords(guessed)
 	// Mac Roman must normally give fewer than half as many odd words. A tie is enough if the lines
 	// end as on classic Mac OS and the guessed text looks doubtful.
 	hasMacLineEndings := strings.Contains(raw, "\r") && !strings.Contains(raw, "\r\n")
-	if hasMacLineEndings && (other > 0 || innerQuote.MatchString(guessed)) {
-		return mac <= other
+	if hasMacLineEndings && (oddInGuess > 0 || innerQuote.MatchString(guessed)) {
+		return oddInMac <= oddInGuess
 	}
-	return 2*mac < other
+	return 2*oddInMac < oddInGuess
 }
 
 // countOddWords counts the words at the start of a text that no language in the Latin script would have.
@@ -49,6 +51,7 @@ func countOddWords(text string) (count int) {
 			break
 		}
 		letters := punctuation.ReplaceAllString(word, " ")
+		// A word is odd unless the alphabet of one language, in any code page, has all its letters.
 		isOdd := true
 		for page := range alphabets {
 			isOdd = isOdd && !isOneLanguage(page, letters)

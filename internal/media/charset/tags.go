@@ -60,7 +60,8 @@ func RepairTags(fileName string, tags ...*string) {
 }
 
 // undoLatin1 handles valid UTF-8 that may be the result of misreading other bytes as Latin-1. It
-// returns the correct text, or those bytes if they have yet to be decoded, or "" if they are lost.
+// usually returns the correct text. If the original bytes are in another code page, it returns
+// those bytes for the caller to decode. If characters are already lost, it returns "".
 func undoLatin1(text string) string {
 	// Encoding the text as Latin-1 recovers the bytes.
 	raw, err := charmap.ISO8859_1.NewEncoder().String(text)

@@ -27,6 +27,7 @@ func silentAACFrame(channelConfig uint8) []byte {
 	if int(channelConfig) >= len(aacChannelLayouts) || aacChannelLayouts[channelConfig] == nil {
 		return nil
 	}
+	const withICSInfo, withoutICSInfo = true, false // the channels of a pair share one ics_info
 	var w bitWriter
 	var tags [8]uint32 // element_instance_tag counts elements of a kind
 	for _, e := range aacChannelLayouts[channelConfig] {
@@ -37,10 +38,10 @@ func silentAACFrame(channelConfig uint8) []byte {
 			w.put(1, 1) // common_window
 			w.putICSInfo()
 			w.put(0, 2) // ms_mask_present
-			w.putSilentChannel(false)
-			w.putSilentChannel(false)
+			w.putSilentChannel(withoutICSInfo)
+			w.putSilentChannel(withoutICSInfo)
 		} else {
-			w.putSilentChannel(true)
+			w.putSilentChannel(withICSInfo)
 		}
 	}
 	w.put(elementEnd, 3)

@@ -38,6 +38,7 @@ func aspectRatio(idc uint8, sarWidth, sarHeight uint16, codedWidth int) (width, 
 		width, height = sampleAspectRatios[i][0], sampleAspectRatios[i][1]
 	}
 	// Reject a ratio that is undefined, or gives a display width below 1 or above 16,384 pixels.
+	// The display width is codedWidth*width/height, and a macroblock is 16 pixels wide.
 	if height == 0 || codedWidth*width < height || codedWidth*width/height > 16*maxMacroblocks {
 		return 1, 1
 	}

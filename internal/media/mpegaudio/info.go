@@ -18,6 +18,8 @@ type Info struct {
 
 // FrameDuration returns the length of an MP3 frame. The sample rate must be positive.
 func FrameDuration(sampleRate int) time.Duration {
+	// The lower rates belong to MPEG-2 and 2.5, whose frames have half as many samples as in
+	// MPEG-1.
 	if sampleRate < 32000 {
 		return 576 * time.Second / time.Duration(sampleRate)
 	}

@@ -27,18 +27,19 @@ func Detach(previous, frame []byte) (_ []byte, ok bool) {
 		word := int(side[at/8])<<16 | int(side[at/8+1])<<8 | int(side[at/8+2])
 		bits += word >> (12 - at%8) & 0xfff // part2_3_length
 	}
-	// The first own bytes of data are this frame's audio. The rest belongs to later frames.
-	own := (bits + 7) / 8
+	// data starts with this frame's audio, which is ownSize bytes long. The rest belongs to later
+	// frames.
+	ownSize := (bits + 7) / 8
 	head := slices.Concat(frame[:4], side)
 	head[1] |= 1                       // no CRC
 	head[4], head[5] = 0, head[5]&0x7f // main_data_begin = 0: nothing is borrowed any more
 	// Raise the bit rate, and with it the frame size, until the data fits. ParseHeader fails beyond
 	// the highest bit rate.
-	for h, ok := ParseHeader(head); ok && own <= len(data); h, ok = ParseHeader(head) {
+	for h, ok := ParseHeader(head); ok && ownSize <= len(data); h, ok = ParseHeader(head) {
 		// Later frames find their data by its distance from this frame's end. Their bytes therefore
 		// stay at the end, and the padding goes before them.
 		if spare := h.Size - len(head) - len(data); spare >= 0 {
-			return slices.Concat(head, data[:own], make([]byte, spare), data[own:]), true
+			return slices.Concat(head, data[:ownSize], make([]byte, spare), data[ownSize:]), true
 		}
 		head[2] += 0x10 // the next bit rate
 	}

@@ -9,7 +9,9 @@ type Splice struct {
 	available int // bytes of main data since the cut
 }
 
-// Add silences the next frame in place if its data is missing. It keeps the data of later frames.
+// Add must be called with each frame after the cut, in order. If a frame's audio data begins before
+// the cut, Add silences the frame in place by clearing its side information. The rest of the frame,
+// its main data, is kept, because it may hold the audio of later frames.
 func (s *Splice) Add(frame []byte) {
 	if s.available >= maxReservoir {
 		return

@@ -7,9 +7,10 @@ import (
 	"golang.org/x/image/vector"
 )
 
-// drawDisc draws a filled circle.
+// drawDisc draws a filled circle of radius r around (x, y).
 func (c *card) drawDisc(x, y, r float64, fill color.Color) {
-	// Four Bézier curves are a circle to within a thousandth of the radius.
+	// Four Bézier curves are a circle to within a thousandth of the radius. k is the distance of
+	// each control point from the nearer end of its curve, in radii.
 	const k = 0.5522847
 	z := c.rasterizer()
 	at := func(dx, dy float64) (float32, float32) { return float32(x + r*dx), float32(y + r*dy) }
@@ -28,7 +29,8 @@ func (c *card) drawDisc(x, y, r float64, fill color.Color) {
 	c.fill(z, fill)
 }
 
-// drawTriangle draws a right-pointing triangle.
+// drawTriangle draws a right-pointing triangle that reaches r above, below and to the right of (x,
+// y).
 func (c *card) drawTriangle(x, y, r float64, fill color.Color) {
 	z := c.rasterizer()
 	z.MoveTo(float32(x-r*0.75), float32(y-r))
