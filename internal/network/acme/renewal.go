@@ -34,7 +34,7 @@ func (m *Manager) RenewalErrors() map[string]error {
 	for _, host := range m.hosts {
 		hash, notBefore, notAfter := m.newest(host)
 		stored, _ := m.failedAttempts.Load(host)
-		if attempt, ok := stored.(failedAttempt); ok && attempt.current == hash {
+		if attempt, ok := stored.(failedAttempt); ok && attempt.current == hash { // not replaced since
 			errs[host] = attempt.err
 		} else if hash != "" && time.Until(notAfter) < notAfter.Sub(notBefore)/6 {
 			// No failure was recorded, but only a sixth of the lifetime is left, and renewal starts

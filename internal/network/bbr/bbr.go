@@ -13,7 +13,8 @@ import (
 	"shoal/internal/network/netconn"
 )
 
-// maxLocalRoundTrip tells a local network from a VPN or a gateway that hides public addresses.
+// maxLocalRoundTrip is the longest round trip on a local network. A slower peer with a private
+// address is probably remote, behind a VPN or a gateway that hides public addresses.
 const maxLocalRoundTrip = 20 * time.Millisecond
 
 // Enable makes an established connection send with BBR. Selecting it any earlier would not be

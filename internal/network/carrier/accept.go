@@ -43,9 +43,9 @@ func Accept(
 	socket := newSocket(ws)
 	ctx, cancel := context.WithTimeout(ctx, handshakeTimeout)
 	defer cancel()
-	// The socket is closed when this function returns or the handshake times out, unless keep is
-	// called first.
-	keep := context.AfterFunc(ctx, func() { _ = socket.Close() })
+	// The socket is closed when this function returns or the handshake times out, unless keepOpen
+	// is called first. keepOpen returns false if it is too late for that.
+	keepOpen := context.AfterFunc(ctx, func() { _ = socket.Close() })
 	secure := tls.Server(socket, config)
 	if err := secure.HandshakeContext(ctx); err != nil {
 		return nil, err
@@ -55,7 +55,7 @@ func Accept(
 	if err != nil {
 		return nil, errors.Join(err, ctx.Err())
 	}
-	if !keep() {
+	if !keepOpen() {
 		return nil, ctx.Err()
 	}
 	return c, nil

@@ -46,6 +46,7 @@ func (m *Monitor) NeedsTCP(s quic.ConnectionStats, now time.Time) bool {
 	if rate < minRate || capacity >= headroom*rate {
 		return false
 	}
+	// Loss has left too small a window. That calls for TCP only if it has happened before.
 	recurred := now.Sub(m.limitedAt) < lossMemory || s.CongestionWindow < collapsedWindow
 	m.limitedAt = now
 	return recurred

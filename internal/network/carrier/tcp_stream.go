@@ -36,7 +36,7 @@ func (s *tcpStream) finish() {
 	cause := context.Cause(s.ctx)
 	if reset, ok := errors.AsType[*quic.StreamError](cause); ok {
 		_ = s.ResetWithError(uint32(reset.ErrorCode))
-	} else if cause == net.ErrClosed { // errors.Is would also match a closed connection
+	} else if cause == net.ErrClosed { // set by Close; errors.Is would also match the connection's own errors
 		// The stream was closed normally. First end the data, so that the peer can read all of it.
 		// The reset that follows then only stops the peer from writing more.
 		_ = s.Stream.CloseWrite()
@@ -54,7 +54,7 @@ func (s *tcpStream) Read(b []byte) (int, error) {
 	if n > 0 {
 		// After a read, yamux may send a window update to the peer. An error that comes with data
 		// is from that update, so the data is valid and the error is dropped.
-		return n, nil // any error concerns the window update, not the data
+		return n, nil
 	}
 	if err == io.EOF {
 		return 0, err

@@ -118,8 +118,8 @@ func (c *Client) SetTXT(ctx context.Context, name, value string) error {
 	return retry.Sleep(ctx, time.Until(replicated))
 }
 
-// AwaitAddress waits until deSEC serves a published address. With an update URL it returns at once,
-// because Follow has already waited.
+// AwaitAddress waits until deSEC serves a published address. For an account with an update URL, it
+// returns at once, because Client.Follow looks the name up after each update.
 func (c *Client) AwaitAddress(ctx context.Context, host string, addr netip.Addr) {
 	if c.account.Token == "" {
 		return

@@ -10,10 +10,13 @@ import (
 )
 
 const (
-	// tailSize is how many bytes at the end of a body stay in net/http's 4 KiB buffer, so that
-	// HTTP/2 sends them in the frame that ends the stream. The size exceeds the header, frame and
-	// TLS overhead of an LL-HLS part. A batchConn therefore reaches its expected byte count only
-	// with that last frame, and sends the whole response in one write.
+	// The tail is the last tailSize bytes of an HTTP/2 body. WriteBody writes it separately, so
+	// that it stays in net/http's 4 KiB buffer and is sent in the frame that ends the stream.
+	//
+	// That matters to a batchConn, which holds writes back until it has seen as many bytes as the
+	// body has. It also counts headers, framing and TLS overhead. The tail is larger than that
+	// overhead for an LL-HLS part, so the count is reached only with the last frame, and the whole
+	// response is sent in one write.
 	tailSize = 4000
 	// maxBufferedBodies bounds the buffers that stalled readers can hold. Beyond this limit, bodies
 	// are written without a buffer.
@@ -71,6 +74,8 @@ func WriteBody(w http.ResponseWriter, r *http.Request, bufs net.Buffers) (int64,
 // cache. A response that waits for its client is not runnable, so it does not delay other
 // responses.
 func yieldToActive() {
+	// New responses queue on yieldMu. The first in the queue lets other runnable goroutines go
+	// ahead once, and then leaves.
 	arrived := time.Now()
 	yieldMu.Lock()
 	defer yieldMu.Unlock()

@@ -6,8 +6,8 @@ import (
 	"net/netip"
 )
 
-// Direct is a fast path for the most frequent requests, live playlists and parts. It bypasses
-// net/http, which would roughly double the cost of such a request.
+// Direct answers the most frequent requests, those for live playlists and parts, on a Server's fast
+// path. The fast path bypasses net/http, which would roughly double the cost of such a request.
 //
 // A Server's fast path reads each request head (the request line and header fields), and passes a
 // simple GET or HEAD request to the Direct if the path starts with Options.DirectPrefix. For any

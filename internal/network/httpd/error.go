@@ -53,13 +53,13 @@ type problem struct {
 // clears the headers that described the intended response (type, length, encoding, validators,
 // caching) and keeps others, such as CORS. It writes nothing if the response has already started.
 func WriteError(w http.ResponseWriter, err error) {
-	problem := &Error{Status: http.StatusInternalServerError, Message: "internal server error; see the server log for details"}
+	reply := &Error{Status: http.StatusInternalServerError, Message: "internal server error; see the server log for details"}
 	if e := (*Error)(nil); errors.As(err, &e) {
-		problem = e
+		reply = e
 	}
 	if rec := unwrapResponse(w); rec != nil {
 		rec.cause = err
-		if rec.status != 0 {
+		if rec.status != 0 { // the response has already started
 			return
 		}
 	}
@@ -69,15 +69,15 @@ func WriteError(w http.ResponseWriter, err error) {
 	}
 	h.Set("Content-Type", "application/problem+json")
 	h.Set("Cache-Control", "no-store")
-	if s := int64(problem.MaxAge / time.Second); s > 0 {
+	if s := int64(reply.MaxAge / time.Second); s > 0 {
 		h.Set("Cache-Control", fmt.Sprintf("public, max-age=%d", s))
 	}
-	if s := int64(problem.RetryAfter / time.Second); s > 0 {
+	if s := int64(reply.RetryAfter / time.Second); s > 0 {
 		h.Set("Retry-After", fmt.Sprint(s))
 	}
-	w.WriteHeader(problem.Status)
+	w.WriteHeader(reply.Status)
 	// A write fails only if the client is gone.
-	_, _ = w.Write(problem.Problem())
+	_, _ = w.Write(reply.Problem())
 }
 
 // Problem returns an application/problem+json body.

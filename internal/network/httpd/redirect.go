@@ -8,11 +8,11 @@ import (
 	"strings"
 )
 
-// RedirectToHTTPS returns a handler that redirects plain HTTP requests to HTTPS if they are for the
-// host of the base URL, such as https://live.example.org. It passes all other requests to the given
-// handler. Requests from a proxy are never redirected, because the proxy may terminate TLS. If the
-// function argument is not nil, the handler redirects only while that function reports a
-// certificate for the host.
+// RedirectToHTTPS returns a handler that redirects plain HTTP GET and HEAD requests to HTTPS if
+// they are for the host of the base URL, such as https://live.example.org. It passes all other
+// requests to next. Requests from a proxy are never redirected, because the proxy may terminate
+// TLS. If hasCertificate is not nil, the handler redirects only while the host has a certificate.
+// Nothing is redirected unless base is an HTTPS URL with a host name rather than an IP address.
 func RedirectToHTTPS(base string, hasCertificate func(name string) bool, next http.Handler) http.Handler {
 	u, err := url.Parse(base)
 	if err != nil {
@@ -30,8 +30,8 @@ func RedirectToHTTPS(base string, hasCertificate func(name string) bool, next ht
 			name = r.Host
 		}
 		isRead := r.Method == http.MethodGet || r.Method == http.MethodHead
-		if r.TLS != nil || !isRead || !strings.EqualFold(name, u.Hostname()) || isProxied(r.Header) ||
-			hasCertificate != nil && !hasCertificate(u.Hostname()) {
+		qualifies := r.TLS == nil && isRead && strings.EqualFold(name, u.Hostname()) && !isProxied(r.Header)
+		if !qualifies || hasCertificate != nil && !hasCertificate(u.Hostname()) {
 			next.ServeHTTP(w, r)
 			return
 		}

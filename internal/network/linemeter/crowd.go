@@ -12,17 +12,17 @@ const (
 	comparisons  = historyLength/blockSamples - 1
 	// A comparison is balanced if the viewers' changes of rate cancel out: their sum is at most
 	// maxImbalance of their root sum square. On independent links, that happens in a quarter of the
-	// comparisons. Viewers count as competing if at least minBalanced comparisons are balanced,
+	// comparisons. Viewers count as competing if at noise minBalanced comparisons are balanced,
 	// which happens by chance less than once in a million.
 	maxImbalance = 0.3
 	minBalanced  = 13
 )
 
 // isCompeting reports whether viewers who are behind take bandwidth from each other, which shows
-// that they share a full line. It detects a crowd that arrived together. The usual test misses
-// that, because it needs viewers who played well before the line filled. The bit rate is the
-// stream's.
-func (a audience) isCompeting(t *timeline, bitRate int64) bool {
+// that they share a full line. It detects a crowd that arrived together. The usual test,
+// audience.harm, misses such a crowd, because it needs witnesses: viewers who played well before
+// the line filled. viewerBitRate is what one viewer needs.
+func (a audience) isCompeting(t *timeline, viewerBitRate int64) bool {
 	var (
 		behind audience
 		rate   float64
@@ -36,8 +36,14 @@ func (a audience) isCompeting(t *timeline, bitRate int64) bool {
 			rate += v.recent.rate
 		}
 	}
-	if len(behind) < minStarved || rate >= float64(len(behind))*float64(bitRate) || a.contradicts(behind) {
-		return false
+	if len(behind) < minStarved {
+		return false // so few links may be slow by chance
+	}
+	if rate >= float64(len(behind))*float64(viewerBitRate) {
+		return false // together they receive all that they need
+	}
+	if a.contradicts(behind) {
+		return false // too many other viewers are doing well
 	}
 	balanced := 0
 	for block := range comparisons {
@@ -48,9 +54,10 @@ func (a audience) isCompeting(t *timeline, bitRate int64) bool {
 	return balanced >= minBalanced
 }
 
-// disturbsWitnesses reports whether viewers who played well also wait in a queue, even if they keep
-// up. If they do while a crowd competes, the full link is the node's line, and not one far away that
-// only the crowd shares. The crowd counts as the weaker sign that allows one witness fewer.
+// disturbsWitnesses reports whether the data of several witnesses also waits in a queue, even if
+// they keep up. It is called while a crowd competes. Disturbed witnesses then show that the full
+// link is the node's own line, and not a distant link that only the crowd shares. The crowd is
+// itself evidence, so one witness fewer than minStarved is enough.
 func (a audience) disturbsWitnesses() bool {
 	disturbed := 0
 	for _, v := range a {
@@ -72,8 +79,8 @@ func (a audience) isBalanced(t *timeline, block int) bool {
 		sum += after - before
 		squares += (after - before) * (after - before)
 	}
-	least := bitRate(ackBytes, duration) // a smaller change may be due to the size of packets
-	return squares > float64(len(a))*least*least && math.Abs(sum) <= maxImbalance*math.Sqrt(squares)
+	noise := bitRate(ackBytes, duration) // a smaller change may be due to the size of packets
+	return squares > float64(len(a))*noise*noise && math.Abs(sum) <= maxImbalance*math.Sqrt(squares)
 }
 
 // blockRate returns the bit rate and the duration of a block. The latest one has the number 0.

@@ -9,14 +9,16 @@ const (
 	settleInterval = time.Second
 	// accountTimeout outlasts the pause between two segments of an HLS viewer.
 	accountTimeout = 10 * time.Second
-	// maxUnreported is how far a viewer's sockets may be ahead of the outputs, which report a write
-	// only when it has returned.
+	// maxUnreported is how many bytes may have been written to a viewer's sockets but not yet
+	// reported. An output reports a write only when it has returned.
 	maxUnreported = 256 << 10
 )
 
-// ledger finds the traffic that bypasses the watched sockets: UDP, other ports and viewers behind a
-// proxy. That is whatever the outputs report for an address beyond what its sockets were given, so
-// an output need not know how its bytes travel.
+// ledger finds the traffic that bypasses the TCP sockets that the Meter watches: UDP, other ports
+// and viewers behind a proxy. The outputs (the code that sends media to viewers) report all their
+// bytes through Meter.Count. The ledger adds those to the address's balance, and subtracts the
+// bytes written to its watched sockets. The rest is unwatched traffic, so an output need not know
+// how its bytes travel.
 type ledger struct {
 	accounts  map[netip.Addr]*account
 	settledAt time.Time
@@ -24,9 +26,9 @@ type ledger struct {
 }
 
 type account struct {
-	allowance
-	balance int64 // reported bytes, less those written to watched sockets
-	usedAt  time.Time
+	allowance       // its method sustain separates steady playback from bursts
+	balance   int64 // reported bytes, less those written to watched sockets
+	usedAt    time.Time
 }
 
 // add changes an address's balance.

@@ -2,10 +2,10 @@
 // there first. It watches the TCP connections of outside viewers, and sends nothing itself. Other
 // traffic to those viewers is counted as the outputs report it.
 //
-// A backlog alone proves nothing, because a viewer's own link may be slow. But such a link runs at
-// its full speed while data is waiting. If several viewers who played well fall behind at once and
-// receive less than before, something that they share is full, and the total rate is its speed.
-// docs/design/limits.md has the rules.
+// A backlog alone proves nothing, because a viewer's own link may be slow. But a slow link keeps
+// delivering at its usual rate while data is waiting. If several viewers who played well fall
+// behind at once and receive less than before, they must share a link that is full. The total rate
+// is then the speed of that link. docs/design/limits.md has the rules.
 package linemeter
 
 import (
@@ -20,13 +20,14 @@ import (
 type Reading struct {
 	// Speed is what the line carries to viewers. It is 0 unless the line was lately seen to be full.
 	Speed int64
-	// LastSpeed is the latest Speed, or any clearly higher rate since. It is too old to limit anyone.
+	// LastSpeed is the latest Speed, or any clearly higher rate since. It remains after Speed has
+	// expired, so it must not be used to limit anyone.
 	LastSpeed int64
 	// Tentative reports that Speed comes from a crowd in which nobody had played well. The crowd may
 	// share a slow link far away, so a newcomer should be admitted to find out.
 	Tentative bool
-	// Retesting reports that Speed is about to expire. Pages and downloads should get a little more
-	// than it leaves, so that they confirm it if the line is still full.
+	// Retesting reports that Speed is about to expire. Pages and downloads should then get a little
+	// more than Speed leaves for them. If the line is still full, that confirms Speed.
 	Retesting bool
 	// Congested reports that the line is making viewers fall behind.
 	Congested bool
@@ -132,8 +133,8 @@ func (m *Meter) Mark(peer netip.AddrPort, purpose Purpose) (done func()) {
 }
 
 // Favor exempts a client from throttling for as long as it stays connected. It has no effect for a
-// private address, which belongs to a router that hides its clients, because the favored client's
-// connections cannot be told from the others there.
+// private address. Such an address belongs to a router that hides many clients, whose connections
+// cannot be told apart.
 func (m *Meter) Favor(client netip.Addr) {
 	if !m.IsOutside(client) {
 		return

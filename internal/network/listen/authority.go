@@ -39,8 +39,8 @@ var (
 	caExpiry    = caNotBefore.AddDate(20, 0, 0)
 )
 
-// SharedSecretFunc gets or creates a cluster-wide secret. It returns the value that is
-// stored under name. If there is none, it stores and returns its second argument.
+// SharedSecretFunc gets or creates a cluster-wide secret. It returns the value that is stored under
+// name. If there is none, it stores and returns created.
 type SharedSecretFunc func(name, created string) (string, error)
 
 // localCA is the local certificate authority (CA) that issues this node's certificate. All nodes of

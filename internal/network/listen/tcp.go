@@ -116,22 +116,22 @@ func (l *TCP) accept() (*conn, error) {
 			return nil, err
 		}
 		accepted := &conn{TCPConn: c.(*net.TCPConn), listener: l}
-		victim, ok := l.pool.add(accepted, c.RemoteAddr())
+		evicted, ok := l.pool.add(accepted, c.RemoteAddr())
 		if !ok {
 			l.refused.Inc()
 			_ = c.Close()
 			continue
 		}
-		if victim != nil {
+		if evicted != nil { // an idle connection that has lost its place to the new one
 			l.evicted.Inc()
-			_ = victim.Close()
+			_ = evicted.Close()
 		}
 		bbr.EnableIfRemote(c)
 		l.accepted.Inc()
 		l.open.Inc()
 		// Check the filter only after the connection has joined the pool. A concurrent call of
 		// Refuse then either finds the connection in the pool, or has already set the filter.
-		if l.refuses(accepted) { // after joining the pool, so that Refuse misses no connection
+		if l.refuses(accepted) {
 			_ = accepted.Close()
 			continue
 		}

@@ -42,7 +42,8 @@ func (s Subnets) InHall(ip netip.Addr) bool {
 	return s.Contains(ip) || slices.ContainsFunc(s, func(subnet netip.Prefix) bool { return shareIPv6Link(subnet.Addr(), ip) })
 }
 
-// shareIPv6Link compares /64 prefixes, because an address from DHCPv6 does not tell its subnet.
+// shareIPv6Link reports whether two IPv6 addresses are in the same /64. It assumes that length,
+// because an address from DHCPv6 does not come with the length of its subnet.
 func shareIPv6Link(own, client netip.Addr) bool {
 	return own.Unmap().Is6() && netip.PrefixFrom(own, 64).Contains(client.WithZone(""))
 }
@@ -67,8 +68,9 @@ func InHall(ip netip.Addr) bool {
 	return recent.InHall(ip)
 }
 
-// SenderInHall is like InHall for the sender of a request. It also knows the address that the sender
-// connected to, which the machine may have had for only a moment.
+// SenderInHall is like InHall for the sender of a request. It also accepts a sender in the same
+// IPv6 /64 as the local address of its connection. The machine may have gained that address so
+// recently that the cached subnets lack it.
 func SenderInHall(r *http.Request, from netip.Addr) bool {
 	local, ok := r.Context().Value(http.LocalAddrContextKey).(interface{ AddrPort() netip.AddrPort })
 	return InHall(from) || ok && shareIPv6Link(local.AddrPort().Addr(), from)

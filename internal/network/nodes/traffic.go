@@ -34,6 +34,7 @@ func (b *Board) sampleTraffic(s *SoftState) *Traffic {
 	if s.Viewers > 0 {
 		t.Sent = int64(8 * b.sent.sentPerSecond)
 	}
+	// Collect the nodes that relay the streams in this node's memory.
 	var upstream []string
 	for _, h := range s.Held {
 		if h.From != "" {
@@ -76,7 +77,7 @@ func (d *decoder) traffic() *Traffic {
 	t.Ingest = int64(d.number(maxBitRate))
 	t.Sent = int64(d.number(maxBitRate))
 	for len(d.rest) > 0 && !d.failed {
-		if len(d.rest) < 16 {
+		if len(d.rest) < 16 { // each feed starts with a binary UUID
 			d.failed = true
 			break
 		}

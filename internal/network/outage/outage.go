@@ -29,7 +29,7 @@ func Explains(err error) bool {
 	return errors.Is(err, syscall.ENETUNREACH) || errors.Is(err, syscall.EHOSTUNREACH)
 }
 
-// Waiting returns the result for a promise that cannot be observed yet. It raises no alarm.
+// Waiting returns the health result for work that only waits for the Internet. It raises no alarm.
 func Waiting(subject, detail string) health.Result {
 	return health.Result{State: health.Unknown, Subject: subject, Detail: detail, Quiet: true}
 }
@@ -67,7 +67,8 @@ func (s Streak) IsProblem(maxRefusals int) bool {
 // IsOverdue reports whether requests have failed for longer than Patience.
 func (s Streak) IsOverdue() bool { return s.Err != nil && time.Since(s.since) > Patience }
 
-// Result returns the state of a promise that depends on the requests, of which there must have been one.
+// Result returns the health result for work that depends on the requests. Call it only after the
+// first request, because the zero Streak counts as a success.
 func (s Streak) Result(subject string, reason *health.Reason, maxRefusals int) health.Result {
 	switch {
 	case s.Err == nil:

@@ -8,9 +8,11 @@ import (
 	"strings"
 )
 
-// These are the route metrics that package firmware/provision assigns.
+// These are the route metrics that package firmware/provision assigns. The kernel uses the default
+// route with the lowest metric. Options.Prefer selects a line by adding a copy of its route with
+// preferredMetric.
 const (
-	preferredMetric = 10 // the copy that Options.Prefer adds
+	preferredMetric = 10
 	wifiMetric      = 600
 	phoneMetric     = 700
 )
@@ -25,7 +27,7 @@ type line struct {
 
 // routes holds the IPv4 default routes.
 type routes struct {
-	lines     []line // the best first
+	lines     []line // the lowest metric first
 	preferred route  // zero if there is none
 }
 
@@ -53,7 +55,7 @@ func parseRoutes(text string) (r routes) {
 			continue
 		}
 		switch metric, err := strconv.ParseInt(f[6], 10, 64); {
-		case err != nil:
+		case err != nil: // not a route
 		case metric == preferredMetric:
 			r.preferred = route{iface: f[0], gateway: f[2]}
 		case !slices.ContainsFunc(r.lines, func(l line) bool { return l.iface == f[0] }):

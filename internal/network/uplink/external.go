@@ -15,8 +15,9 @@ func (s *Scheduler) Wait(ctx context.Context, size int) error {
 		return nil
 	}
 	for !s.replaysHeld.Load() {
-		// The host has no line of its own, so pace the bytes on a line to another node. Each pass
-		// reserves some of them. Without such a line, there is no live media to yield to.
+		// The Scheduler measures a line (a path) only to cluster nodes that receive live media. The
+		// host is not such a node, so pace its bytes on one of those lines. Each pass reserves some
+		// of the bytes. Without such a line, there is no live media to yield to.
 		l := s.bestRemoteLine(time.Now())
 		if l == nil || size == 0 {
 			return nil

@@ -31,13 +31,13 @@ type probe struct {
 
 	endsAt   time.Time // zero unless a probe is running
 	rate     float64
-	owed     float64 // bytes that the flows have sent less than the rate, as of paddedAt
+	owed     float64 // bytes still needed to reach the rate, as of paddedAt; Flow.Sent subtracts from it
 	paddedAt time.Time
 }
 
-// postpone ends any running probe, and schedules the first one after video was withheld. If a probe
-// had resumed video only recently, that was premature, so the interval doubles. Otherwise the next
-// probe comes soon.
+// postpone is called when video is withheld. It ends any running probe, and schedules the next. If
+// a probe had resumed video only recently, that was premature, so the interval doubles. Otherwise
+// the next probe comes soon.
 func (p *probe) postpone(now time.Time) {
 	p.interval = min(2*p.interval, maxProbeInterval)
 	p.dueAt, p.endsAt = now.Add(p.interval), time.Time{}
@@ -57,6 +57,7 @@ func (f *Flow) Padding() int {
 		return 0
 	}
 	now := time.Now()
+	// behindLag is how late media may be, beyond the round trip, before the flow counts as behind.
 	onTime := f.backlog(now) < l.rtt.least()+behindLag
 	wasProbing := !p.endsAt.IsZero()
 	switch {

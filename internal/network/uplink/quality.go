@@ -7,11 +7,12 @@ import (
 )
 
 const (
-	// finishLag is the lag up to which a withheld quality still finishes its keyframe group. Audio
-	// waits behind that group, and would soon run out even in players without low latency.
+	// finishLag is how late a withheld quality may be and still finish its keyframe group. Audio
+	// waits behind that group, so with a longer delay even players without low latency would run
+	// out of audio.
 	finishLag = slowLag + time.Second
-	// maxLag is the age from which video is dropped even if the line is catching up. A flow with
-	// slack has no such limit.
+	// maxLag is the age from which video is dropped even if the line is catching up. It does not
+	// apply to a flow whose FlowOptions.Slack allows late media.
 	maxLag = 12 * time.Second
 	// rateSpan is roughly the duration of media over which a track's bit rate is averaged.
 	rateSpan = 8 * time.Second
@@ -36,7 +37,8 @@ type quality struct {
 
 func (q *quality) isActive(now time.Time) bool { return now.Sub(q.videoAt) < idleTimeout }
 
-// cost returns the rate that withholding the quality saves.
+// cost returns the bytes per second that withholding the quality saves. The main rendition's audio
+// is never withheld.
 func (q *quality) cost() float64 {
 	if q.id == media.Main {
 		return q.video.rate()
@@ -70,7 +72,8 @@ func (f *Flow) Admit(id media.RenditionID, c *media.Chunk, isVideo bool, produce
 		// The main rendition's audio is always sent. A lower quality's audio is dropped with its
 		// video, but resumes as soon as the quality is no longer withheld. It cannot wait for the
 		// next keyframe, because it may belong to the same part as that keyframe.
-		return id == media.Main || !q.dropping || !q.withheld, false
+		dropsAudio := id != media.Main && q.dropping && q.withheld
+		return !dropsAudio, false
 	}
 	q.video.add(c)
 	q.videoAt = now
@@ -99,6 +102,7 @@ type meter struct{ bytes, seconds float64 }
 
 func (m *meter) add(c *media.Chunk) {
 	length := c.Length().Seconds()
+	// Older media fades from both sums, so that they cover about the last rateSpan.
 	kept := max(0, 1-length/rateSpan.Seconds())
 	m.bytes, m.seconds = m.bytes*kept+float64(len(c.Data)), m.seconds*kept+length
 }

@@ -6,10 +6,10 @@
 //  3. repairs: media of a running broadcast that the other machine lacks
 //  4. replays
 //
-// The measurement is how long the other machine takes to acknowledge live media (see Flow),
-// which works over any carrier and through proxies. If that time keeps growing, the line is too
-// slow, and video is withheld until a probe shows that it fits again. Repairs and replays (see
-// Scheduler.Conn) are paced so that they add almost nothing to it.
+// The package measures how long the other machine takes to acknowledge live media (see Flow), which
+// works over any carrier and through proxies. If that time keeps growing, the line is too slow.
+// Video is then withheld until a probe, a few seconds of extra filler bytes, shows that it fits
+// again. Repairs and replays (see Scheduler.Conn) are paced so that they hardly delay live media.
 //
 // The package starts no goroutines. Unexported rates are in bytes per second.
 package uplink
@@ -54,7 +54,7 @@ type FlowStatus struct {
 	Backlog       time.Duration // age of the oldest unacknowledged media
 }
 
-// Status returns the lines on which streams are followed, sorted by node.
+// Status returns the lines to the nodes that receive live media (the followers), sorted by node.
 func (s *Scheduler) Status() (all []LineStatus) {
 	s.mu.Lock()
 	defer s.mu.Unlock()

@@ -2,8 +2,8 @@
 // answers STUN binding requests on the UDP port.
 //
 // The node is an ICE-lite agent (RFC 8445, section 2.5). It only answers connectivity checks, so an
-// offer cannot make it send packets to a third party, and it needs no mDNS. A relay uses a Port
-// instead.
+// offer cannot make it send packets to a third party, and it needs no mDNS. A relay must send
+// checks of its own, so it uses the type Port instead of an Endpoint.
 package webrtc
 
 import (
@@ -43,8 +43,8 @@ const (
 	dtlsRetransmitInterval = 200 * time.Millisecond
 )
 
-// Endpoint multiplexes WebRTC connections. It is off until it has its sockets, which a running node
-// can give it. It is safe for concurrent use.
+// Endpoint multiplexes WebRTC connections. It is off until Listen gives it its sockets, which may
+// happen at any time while the node runs. It is safe for concurrent use.
 type Endpoint struct {
 	cfg     Config
 	metrics prometheus.Registerer

@@ -12,7 +12,8 @@ import (
 )
 
 // Port carries all of a relay's connections to viewers on one UDP socket. Unlike an Endpoint, it
-// serves full ICE agents, whose own checks open a home router. It is safe for concurrent use.
+// serves full ICE agents, which send connectivity checks of their own. Those outgoing packets make
+// a home router admit the viewer's replies. It is safe for concurrent use.
 type Port struct {
 	*udpMux
 	conn *portConn
@@ -41,8 +42,8 @@ func DefaultAddrs() (ipv4, ipv6 netip.Addr) {
 	return ipv4, ipv6
 }
 
-// GetListenAddresses implements ice.UDPMux. It returns one address per family, because checks leave
-// from that address and so open a firewall only for it.
+// GetListenAddresses implements ice.UDPMux. It returns only the default source address of each IP
+// family. Connectivity checks leave from that address, so a firewall admits replies to no other.
 func (p *Port) GetListenAddresses() []net.Addr {
 	ipv4, ipv6 := DefaultAddrs()
 	if !ipv4.IsValid() || !p.local.IP.IsUnspecified() {
@@ -59,7 +60,7 @@ func (p *Port) GetListenAddresses() []net.Addr {
 type portConn struct {
 	*listen.ReplyConn
 	batches *batcher
-	pending sync.Map // a chan binding for each transaction ID
+	pending sync.Map // by STUN transaction ID: the channel on which a request waits for its response
 }
 
 var _ ice.AddrPortReaderWriter = (*portConn)(nil)

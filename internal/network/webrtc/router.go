@@ -59,10 +59,10 @@ func sourceOf(r *http.Request) netip.Addr {
 func (e *Endpoint) isOutsider(r *http.Request) bool {
 	source := sourceOf(r)
 	if nodes.IsPublic(source) {
-		// An address on the venue's own network (the "hall") can be public, as with IPv6. A private
-		// address, in turn, may be that of a router that forwards for a client on the Internet.
+		// An address on the venue's own network (the "hall") can be public, as with IPv6.
 		return !nodes.InHall(source)
 	}
+	// A private address may be that of a router that forwards for a client on the Internet.
 	return e.router().HidesClient(source)
 }
 

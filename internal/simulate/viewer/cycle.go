@@ -10,9 +10,10 @@ import (
 	"shoal/internal/sys/retry"
 )
 
-// FetchLoop imitates a viewer by fetching one element of turns (the names of a playlist and its
-// media) per interval after start, looping until ctx ends. A client that falls behind continues
-// without waiting. Names are relative to the server's root.
+// FetchLoop imitates a viewer until ctx ends. Each element of turns lists the files to fetch
+// together: a playlist and its media, relative to the server's root. FetchLoop takes one turn per
+// interval, beginning one interval after start, and repeats the turns in a cycle. If it falls
+// behind that schedule, it takes the next turn without waiting.
 func (c *Counters) FetchLoop(ctx context.Context, client *wire.Client, turns [][]string, start time.Time, interval time.Duration) {
 	for n := 0; ; n++ {
 		if retry.Sleep(ctx, time.Until(start.Add(time.Duration(n+1)*interval))) != nil {
