@@ -104,7 +104,8 @@ func (a *Archive) selectRange(c *api.Call, q rangeQuery) (*selection, error) {
 	if length := q.To.Sub(q.From); length <= 0 || length > maxRange {
 		return nil, api.Invalid("to", "must be after the start, and at most a year later")
 	}
-	// A moderator may manage a stream, but has no business with what it never published.
+	// Require the right to configure the stream. A moderator may manage it, but must not get media
+	// that it never published.
 	if err := c.CheckConfigure(); err != nil {
 		return nil, err
 	}
@@ -124,7 +125,8 @@ func (a *Archive) selectComplete(c *api.Call, q rangeQuery) (*selection, error) 
 	return selected, nil
 }
 
-// onHolder makes an operation run on a node that has all recordings of its range, if this one lacks some.
+// onHolder wraps an operation on a range of time. If this node lacks some of the range's
+// recordings, the request is forwarded to a node that holds them all.
 func (a *Archive) onHolder(op api.Operation) api.Operation {
 	run := op.Run
 	op.Run = func(c *api.Call) error {
@@ -136,7 +138,9 @@ func (a *Archive) onHolder(op api.Operation) api.Operation {
 	return op
 }
 
-// forward reports whether another node has answered. The operation itself reports a bad request.
+// forward passes the request to another node if this one lacks recordings, and reports whether that
+// node has answered. It returns false for a bad request, so that the operation itself reports the
+// error.
 func (a *Archive) forward(c *api.Call) bool {
 	var q downloadQuery
 	if c.ReadQuery(&q) != nil {
@@ -172,11 +176,11 @@ func (a *Archive) getRange(c *api.Call, q *rangeQuery, _ *api.None) (rangeReply,
 		return rangeReply{}, err
 	}
 	whole, _ := totals(selected.clips)
-	untrimmed, _ := totals(publishable)
+	afterTrims, _ := totals(publishable)
 	reply := rangeReply{
 		Files:   []fileReply{},
 		Gaps:    api.EmptyIfNil(selected.gaps(a.opts.Now())),
-		Trimmed: (whole - untrimmed).Milliseconds(),
+		Trimmed: (whole - afterTrims).Milliseconds(),
 	}
 	for _, f := range filesOf(selected.clips) {
 		d, err := f.open()

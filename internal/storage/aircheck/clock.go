@@ -23,32 +23,37 @@ type clip struct {
 
 func (c clip) end() time.Time { return c.start.Add(c.Duration()) }
 
-// with returns the clip for a part of c's passage.
+// with returns the clip for an excerpt of c's passage.
 func (c clip) with(part recording.Passage) clip {
 	return clip{Passage: part, start: c.start.Add(part.Date().Sub(c.Date())), source: c.source}
 }
 
 // setStartTimes sets the start of a session's clips, which must be in order.
 //
-// Files keep the dates of the clock that the node had, even if that was 1970, whereas the session's dates are
-// corrected later. A date from a file is therefore used only if it fits the session. Otherwise the clip moves like the
-// previous one, or is counted from the session's start or, after a restart, back from its end.
+// A recording's files keep the dates of the node's clock, even if that clock said 1970. The
+// session's dates, in contrast, are corrected once the clock is set. Each clip therefore gets the
+// first of these dates that puts it within the session and after the previous clip:
+//
+//  1. Its own date.
+//  2. Its date, shifted as much as the previous clip's was. The first clip is shifted to the
+//     session's start.
+//  3. Its date, shifted by the amount that aligns the last clip with the session's end. This helps
+//     after a restart, which may have changed the clock.
 func setStartTimes(clips []clip, s session) {
 	if len(clips) == 0 {
 		return
 	}
-	if s.placement != nil {
+	if s.placement != nil { // s is a piece that was cut from a session in the timeline editor
 		placeEdited(clips, s.Start, s.placement.Resumes)
 		return
 	}
 	last := clips[len(clips)-1]
-	// fromEnd and shift are corrections for a clip's date. fromEnd aligns the last clip with the
-	// session's end. shift aligns the first one with its start, and later is the previous clip's
-	// correction.
+	// shift is the correction of case 2, and fromEnd that of case 3.
 	fromEnd := s.End.Sub(last.Date().Add(last.Duration()))
 	earliest, shift := s.Start, s.Start.Sub(clips[0].Date())
-	// A session does not begin with a dropout. If the first clip is one, the show's own recording is
-	// missing, and the session's start says nothing about the clip.
+	// A dropout clip is the fallback that played while the show's source was disconnected. A
+	// session never begins with one. If the first clip is one, the show's own recording is missing,
+	// and the session's start says nothing about the clip.
 	if clips[0].source.isDropout {
 		shift = fromEnd
 	}
@@ -59,7 +64,8 @@ func setStartTimes(clips []clip, s session) {
 		c.start = earliest
 		for _, candidate := range []time.Duration{0, shift, fromEnd} {
 			start := c.Date().Add(candidate)
-			if !start.Before(earliest.Add(-clockTolerance)) && !start.Add(c.Duration()).After(s.End.Add(clockTolerance)) {
+			startsTooEarly := start.Before(earliest.Add(-clockTolerance))
+			if !startsTooEarly && !start.Add(c.Duration()).After(s.End.Add(clockTolerance)) {
 				c.start = start
 				break
 			}
@@ -68,8 +74,9 @@ func setStartTimes(clips []clip, s session) {
 	}
 }
 
-// placeEdited places the clips of a part as its timeline does: back to back, except that resumes
-// has the time at which the media continues after each gap.
+// placeEdited sets the start of the clips of a piece that was cut from a session. The clips follow
+// each other directly, except after a gap. For each gap, resumes has the segment with which the
+// media continues, and that segment's offset from start.
 func placeEdited(clips []clip, start time.Time, resumes []talks.Resumption) {
 	next := start
 	for i := range clips {

@@ -12,8 +12,8 @@ import (
 	"shoal/internal/sys/filename"
 )
 
-// maxProgressiveLength limits the ordinary MP4 files, whose index needs about 10 MB of memory for each day. A longer
-// file is fragmented.
+// maxProgressiveLength limits the length of a progressive (unfragmented) MP4 file, whose index
+// needs about 10 MB of memory for each day. A longer file is fragmented.
 const maxProgressiveLength = 24 * time.Hour
 
 // download is a file that is generated while it is sent.
@@ -31,7 +31,7 @@ func (f file) open() (download, error) {
 	}
 	plan := view.ProgressiveMP4
 	if length, _ := totals(f.clips); length > maxProgressiveLength+clockTolerance {
-		plan = view.MP4
+		plan = view.MP4 // fragmented
 	}
 	mp4, err := plan(media.Main)
 	if f.format.Video != "" {

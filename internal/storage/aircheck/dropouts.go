@@ -5,8 +5,9 @@ import (
 	"slices"
 )
 
-// Dropouts returns the times in a period at which the archive has the music that filled a presenter's dropout, in
-// order. If this node cannot read a show's music, the result has that whole show.
+// Dropouts returns the dropouts in a period, in order. In a dropout, a presenter was disconnected
+// during a show, and fallback music played instead. That music has a recording of its own. If this
+// node cannot read it, the whole show is returned as one dropout.
 func (a *Archive) Dropouts(ctx context.Context, stream int64, p Period) ([]Period, error) {
 	sessions, err := a.sessions(ctx, stream, p)
 	if err != nil {
@@ -21,7 +22,8 @@ func (a *Archive) Dropouts(ctx context.Context, stream int64, p Period) ([]Perio
 	return all, nil
 }
 
-// hasDropouts reports whether a source is a recording of dropouts that exists.
+// hasDropouts reports whether a source is a recording of fallback music. An optional source may
+// never have been recorded, so it counts only if this node has files for it.
 func (a *Archive) hasDropouts(src source) bool {
 	return src.isDropout && (!src.isOptional || a.opts.Files.Size(src.recording) > 0)
 }

@@ -9,12 +9,15 @@ import (
 	"shoal/internal/sys/effect"
 )
 
-// tables lists the recordings of shows that an episode from the archive has media of, with the
-// range of their segments. An episode is a copy, and must not keep publishing what a person has
-// taken out of the original. So if such a recording is deleted, or trimmed within that range, the
-// episode becomes private (3) in the same transaction. Increasing access invalidates its media
-// tokens. A recording that was deleted only to free space, or replaced in an edit, leaves the
-// episode as it is.
+// An episode, called an excerpt in the schema, is a video that was copied from a range of a
+// station's archive. The table excerpt_source lists the recordings of shows that each episode was
+// copied from, with the range of their segments.
+//
+// An episode must not keep publishing what a person has taken out of the original. So if such a
+// recording is deleted, or trimmed within that range, a trigger makes the episode private (privacy
+// 3) in the same transaction. The trigger also increases video.access, which invalidates the
+// episode's media tokens. A recording that was deleted only to free space, or replaced in an edit,
+// leaves the episode as it is.
 const tables = `
 CREATE TABLE excerpt_source (
 	session TEXT NOT NULL,
@@ -88,8 +91,9 @@ func (c linkExcerpt) Apply(tx *state.Tx) (any, error) {
 	return nil, nil
 }
 
-// linkSources records the replays that an episode has media of. It leaves out private music, whose deletion takes
-// nothing from any audience.
+// linkSources records in excerpt_source which recordings an episode was copied from. It leaves out
+// the fallback music of dropouts, and other music if the station publishes only its shows. Such
+// recordings are private, so deleting one withdraws nothing from an audience.
 func (a *Archive) linkSources(ctx context.Context, stream media.LiveID, video string, clips []clip) error {
 	contents, err := a.opts.Stations.Replays(ctx)
 	if err != nil {

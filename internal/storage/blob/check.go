@@ -9,7 +9,7 @@ import (
 	"shoal/internal/sys/health"
 )
 
-// lowDiskBytes is the threshold for the low-disk warning, measured as free space above the reserve.
+// lowDiskBytes is the threshold for the DiskLow warning, measured as free space above the reserve.
 // That space is enough for three hours of recording at 2 Mbit/s. On a small disk, the threshold is
 // a tenth of the disk's size instead.
 const lowDiskBytes = 2_700_000_000
@@ -56,7 +56,7 @@ func (s *Store) observeDisk(context.Context) ([]health.Result, error) {
 
 func (s *Store) observeSpace(context.Context) ([]health.Result, error) {
 	disk := s.Disk()
-	if disk.Low {
+	if disk.Low { // below the reserve, so nothing is recorded
 		return DiskFull.If(true), nil
 	}
 	if disk.Err != nil {

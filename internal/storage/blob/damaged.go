@@ -6,24 +6,25 @@ import (
 	"path/filepath"
 )
 
-// damagedDir has a directory for each session that has unreadable parts. It is hidden, so that
-// backups omit it.
+// damagedDir holds the unreadable recordings, in one directory for each session whose replay lacks
+// their media. It is hidden, so that backups omit it.
 const damagedDir = ".damaged"
 
-// SetAside removes an unreadable recording from the store, but keeps its files in damagedDir. The
-// argument owner is not a user, but the session to whose replay the media belongs. SetAside
-// returns the new directory.
-func (s *Store) SetAside(session, owner string) (string, error) {
+// SetAside removes a session's unreadable recording from the store, but keeps its files in
+// damagedDir. replaySession is the session to whose replay the media belongs. SetAside returns the
+// new directory.
+func (s *Store) SetAside(session, replaySession string) (string, error) {
 	dir, sessionErr := s.Recording(session)
-	if err := errors.Join(sessionErr, checkUUID(owner)); err != nil {
+	if err := errors.Join(sessionErr, checkUUID(replaySession)); err != nil {
 		return "", err
 	}
-	parent := filepath.Join(filepath.Dir(dir), damagedDir, owner)
+	parent := filepath.Join(filepath.Dir(dir), damagedDir, replaySession)
 	if err := os.MkdirAll(parent, 0o750); err != nil {
 		return "", err
 	}
-	// Each call gets a directory of its own, because a rollover that is retried uses the same
-	// session again, which may then be set aside twice.
+	// Each call gets a directory of its own, because the same session can be set aside twice. That
+	// happens if the splitting of a long recording (a rollover) is retried with the same session
+	// ID.
 	kept, err := os.MkdirTemp(parent, "")
 	if err != nil {
 		return "", err
@@ -38,20 +39,23 @@ func (s *Store) SetAside(session, owner string) (string, error) {
 	return kept, s.MarkFinished(session)
 }
 
-// DamagedSessions lists the owners of the parts that were set aside, as far as they can be read.
+// DamagedSessions lists the sessions for whose replays recordings were set aside. It looks on the
+// recordings disk and in the spool, which stands in while that disk is unavailable. It skips a
+// directory that it cannot read.
 func (s *Store) DamagedSessions() []string {
 	onDisk, _ := listIDs(filepath.Join(s.recordingsDir, damagedDir), "")
 	spooled, _ := listIDs(filepath.Join(s.spoolDir, damagedDir), "")
 	return append(onDisk, spooled...)
 }
 
-// EraseDamaged deletes the parts that were set aside for a session. Only package lifecycle may call it.
-func (s *Store) EraseDamaged(owner string) error {
-	if err := checkUUID(owner); err != nil {
+// EraseDamaged deletes the recordings that were set aside for a session's replay. Only package
+// lifecycle may call it.
+func (s *Store) EraseDamaged(replaySession string) error {
+	if err := checkUUID(replaySession); err != nil {
 		return err
 	}
 	return errors.Join(
-		os.RemoveAll(filepath.Join(s.recordingsDir, damagedDir, owner)),
-		os.RemoveAll(filepath.Join(s.spoolDir, damagedDir, owner)),
+		os.RemoveAll(filepath.Join(s.recordingsDir, damagedDir, replaySession)),
+		os.RemoveAll(filepath.Join(s.spoolDir, damagedDir, replaySession)),
 	)
 }

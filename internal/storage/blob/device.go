@@ -22,7 +22,8 @@ func isSDCard(device string) bool {
 	return strings.HasPrefix(filepath.Base(target), "mmcblk") || slices.ContainsFunc(lower, isSDCard)
 }
 
-// checkDevice reads from the disk if it is in use or suspect, and otherwise lets it spin down.
+// checkDevice tests the disk with a real read if a recording is being written, if the disk is
+// suspect, or if idleReadInterval has passed. Otherwise it lets the disk spin down.
 func (s *Store) checkDevice() {
 	// Check whether the kernel still lists the device. Older kernels keep answering from the cache
 	// after a mounted disk is unplugged, so a change in that list forces a real read.
@@ -40,9 +41,10 @@ func (s *Store) checkDevice() {
 	}
 }
 
-// readMarker reads the file diskMarker past the page cache and records the result in s.health,
-// because the kernel does not notice that an idle disk has died. At the first error it replaces
-// the marker, so that one bad sector does not disable the disk.
+// readMarker reads the marker, a small file that identifies the recordings disk, and records the
+// result in s.health. It bypasses the page cache, because the kernel does not notice that an idle
+// disk has died. At the first error it replaces the marker, so that one bad sector does not disable
+// the disk.
 func (s *Store) readMarker() {
 	s.mu.Lock()
 	s.health.readSince = s.now()
@@ -59,8 +61,9 @@ func (s *Store) readMarker() {
 	s.health.readSince, s.health.readAt, s.health.readErr = time.Time{}, s.now(), err
 }
 
-// replaceMarker moves the disk's marker to another sector. It works on the open directory, because
-// the disk may be unmounted meanwhile, and a marker in the empty mount point would hide that.
+// replaceMarker rewrites the marker as a new file, and so moves it to another sector. It works on
+// the open directory instead of a path, because the disk may be unmounted meanwhile. A marker
+// written to the empty mount point would make the disk seem present.
 func (s *Store) replaceMarker() error {
 	dir, err := os.OpenRoot(s.recordingsDir)
 	if err != nil {

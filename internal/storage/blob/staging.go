@@ -28,7 +28,8 @@ func (s *Store) Create(session string, write func(dir string) error) error {
 	return errors.Join(err, draft.Close())
 }
 
-// A Draft is a new recording under a temporary name. After a crash, Open removes it.
+// A Draft is a new recording under a temporary name. After a crash, it is removed when the store is
+// opened.
 type Draft struct {
 	Dir string // where to write the recording
 
@@ -55,7 +56,7 @@ func (s *Store) NewDraft(session string) (*Draft, error) {
 	return d, nil
 }
 
-// Prepare does the slow part of Keep in advance.
+// Prepare fills the draft's sample caches in advance, which is the slow part of Keep.
 func (d *Draft) Prepare(ctx context.Context) { d.store.fillSampleCaches(ctx, d.Dir) }
 
 // Keep renames the draft into place, which makes it the session's recording.
@@ -124,7 +125,8 @@ func (s *Store) VideosWithPosters() ([]string, error) { return listIDs(s.posters
 
 // listIDs lists the UUIDs that follow prefix in the names of the recordings' directories.
 func (s *Store) listIDs(prefix string) ([]string, error) {
-	// List the spool first, so that a recording that is being moved is not missed.
+	// The spool holds recordings while the recordings disk is unavailable, and they move to the
+	// disk later. List the spool first, so that a recording that is being moved is not missed.
 	spooled, err := listIDs(s.spoolDir, prefix)
 	if err != nil && !errors.Is(err, os.ErrNotExist) {
 		return nil, err
@@ -149,7 +151,7 @@ func listIDs(dir, prefix string) ([]string, error) {
 	// Read the directory in batches and keep only the names, which need less memory than the
 	// entries.
 	for {
-		files, err := d.ReadDir(256) // an entry takes more memory than its name
+		files, err := d.ReadDir(256)
 		if errors.Is(err, io.EOF) {
 			slices.Sort(all)
 			return all, nil

@@ -2,8 +2,9 @@ package blob
 
 import "time"
 
-// writeStallTimeout is how long a recorder's write may take. It is shorter than a stream's window, so
-// that the fault is reported before media is lost, and longer than a disk needs to spin up.
+// writeStallTimeout is how long a recorder's write may take. It is longer than a disk needs to spin
+// up. It is shorter than the time for which a stream keeps media in memory, so that the fault is
+// reported before media is lost.
 const writeStallTimeout = 20 * time.Second
 
 // WatchWrite tells the store that the recorder uses the disk until it calls done. If that takes too
