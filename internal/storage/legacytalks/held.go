@@ -19,9 +19,13 @@ import (
 	"shoal/internal/sys/retry"
 )
 
-// heldDir is a directory beside the recordings. A recording that may contain a talk that must not
-// be recorded is "held" there, where nothing serves it, until the cluster has made its replay
-// private.
+// heldDir is a directory beside the recordings. A recording that may contain a talk that must not be
+// recorded is moved there, where nothing serves it, until the cluster has made its replay private. A
+// recording in heldDir is called "held".
+//
+// Each recording is a directory that is named after the UUID of its session. A "rollover" ends one
+// session of a broadcast and starts the next, as between two talks. A recording that is renamed to a
+// new UUID is unknown to the catalog, so package lifecycle recovers it as a private video.
 const heldDir = "held"
 
 // holdRecording moves a session's recording to heldDir, unless the catalog already protects it.
@@ -45,8 +49,9 @@ func (s *Service) holdRecording(ctx context.Context, session string) error {
 	next := broadcast.NextSession(session)
 	status, err := s.Lifecycle.Status(ctx, next)
 	if err == nil && status.State == catalog.RecordingUnknown && s.Store.Size(next) > 0 {
-		// The next session has media, but the rollover to it was never committed. A new rollover
-		// would publish that media as the start of the next talk, so move it to a random session.
+		// This node has recorded into the next session, but the catalog never learned of that
+		// rollover. A later rollover would use the same UUID, and so publish this media as the start
+		// of another talk. Give the media a new UUID, so that it becomes a private video.
 		err = s.moveRecording(next, uuid.NewString())
 	}
 	if err != nil {
@@ -57,7 +62,7 @@ func (s *Service) holdRecording(ctx context.Context, session string) error {
 
 // ReleaseHeld empties heldDir. It returns when that is done or ctx ends.
 func (s *Service) ReleaseHeld(ctx context.Context) {
-	private := map[string]bool{} // the sessions whose replays have been made private
+	madePrivate := map[string]bool{} // the sessions whose replays have been made private
 	for {
 		// While the recordings disk is unavailable, held recordings may be invisible, so keep trying.
 		done := s.Store.Err() == nil
@@ -65,7 +70,7 @@ func (s *Service) ReleaseHeld(ctx context.Context) {
 			held, _ := os.ReadDir(filepath.Join(dir, heldDir)) // it rarely exists
 			for _, entry := range held {
 				done = false
-				err := s.releaseHeldRecording(ctx, filepath.Join(dir, heldDir, entry.Name()), private)
+				err := s.releaseHeldRecording(ctx, filepath.Join(dir, heldDir, entry.Name()), madePrivate)
 				if err != nil {
 					s.Log.Debug("recording is still held", "session", entry.Name(), "reason", err)
 				}
@@ -80,11 +85,11 @@ func (s *Service) ReleaseHeld(ctx context.Context) {
 	}
 }
 
-// releaseHeldRecording makes a session's replay private, and notes that in the private map so that
-// it is done only once. When the session has ended, it moves the recording in dir back among the
-// other recordings. It also returns nil if it has to wait: while this node may not recover
-// recordings yet, or while the session is uncommitted or still open.
-func (s *Service) releaseHeldRecording(ctx context.Context, dir string, private map[string]bool) error {
+// releaseHeldRecording makes a session's replay private, and notes that in madePrivate so that it is
+// done only once. When the session has ended, it moves the recording in dir back among the other
+// recordings. It also returns nil if it has to wait: while this node may not recover recordings yet,
+// or while the session is uncommitted or still open.
+func (s *Service) releaseHeldRecording(ctx context.Context, dir string, madePrivate map[string]bool) error {
 	session := filepath.Base(dir)
 	ctx, cancel := context.WithTimeout(ctx, 10*time.Second)
 	defer cancel()
@@ -95,12 +100,12 @@ func (s *Service) releaseHeldRecording(ctx context.Context, dir string, private 
 	if !ready || s.Lives.IsUncommitted(session) {
 		return nil
 	}
-	if !private[session] {
-		err := s.Talks.Hold(ctx, session)
+	if !madePrivate[session] {
+		err := s.Talks.Hold(ctx, session) // makes the replay private in the catalog, and moves no files
 		if err != nil {
 			return err
 		}
-		private[session] = true
+		madePrivate[session] = true
 	}
 	status, err := s.Lifecycle.Status(ctx, session)
 	if err != nil {
@@ -114,12 +119,14 @@ func (s *Service) releaseHeldRecording(ctx context.Context, dir string, private 
 		return err
 	}
 	target := session
-	// The media cannot return to its session if that has gained other media or has rolled over
-	// before the media's end, or if the catalog does not know it. It then moves to a random
-	// session, which package lifecycle recovers as a private video. A discarded session keeps its
-	// name, so that its media is deleted.
-	hasContinued := s.Store.Size(session) > 0 || !replica.EndsBefore(rec, status.EndSegment)
-	cannotReturn := hasContinued || status.State == catalog.RecordingUnknown
+	// The held recording normally gets the name of its session back. It gets a new UUID instead, and
+	// so becomes a private video, in three cases:
+	//   - The session has gained another recording meanwhile.
+	//   - The held recording may reach into the next session, which starts at EndSegment.
+	//   - The catalog does not know the session.
+	// The recording of a discarded session always gets its name back, so that it is deleted.
+	conflictsWithOtherMedia := s.Store.Size(session) > 0 || !replica.EndsBefore(rec, status.EndSegment)
+	cannotReturn := conflictsWithOtherMedia || status.State == catalog.RecordingUnknown
 	if cannotReturn && status.State != catalog.RecordingDiscarded {
 		target = uuid.NewString()
 	}

@@ -1,6 +1,7 @@
 // Package legacytalks protects the talks that must not be recorded from what Shoal 0.4.0 did with
-// them: it wrote them to disk and then hid them. The package converts the file in which 0.4.0 noted
-// the talks that it could not commit, and records the talks that a mixed cluster would hide by mistake.
+// them: that release wrote them to disk and then hid them. The package converts the file in which
+// 0.4.0 noted the talks that it could not commit, and records the talks that a mixed cluster would
+// hide by mistake.
 package legacytalks
 
 import (
@@ -30,7 +31,8 @@ type Service struct {
 	Recorder  broadcast.Recorder
 	// NextSegment returns the segment at which a stream without a source would now continue.
 	NextSegment func(context.Context, media.LiveID) (uint64, error)
-	// MayRecover is lifecycle.Recovery.Ready.
+	// MayRecover waits until the catalog is up to date, and reports whether this node may add
+	// videos. It is lifecycle.Recovery.Ready.
 	MayRecover func(context.Context) (bool, error)
 	// Upgraded reports whether every node runs 0.5.0 or later, and so writes no unrecorded talk.
 	Upgraded func() bool

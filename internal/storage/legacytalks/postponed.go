@@ -20,19 +20,19 @@ import (
 // not commit.
 const PostponedFile = "postponed-talks.json"
 
-// A talkHold is a period in which the crew started or ended an unrecorded talk, but the node could
-// not commit the mark that records such a change in the catalog.
-type talkHold struct {
-	Unrecorded []string // the unrecorded talks that ran during the hold
+// An uncommittedPeriod is a period in which the crew started or ended an unrecorded talk, but the
+// node could not commit the mark that records such a change in the catalog.
+type uncommittedPeriod struct {
+	Unrecorded []string // the unrecorded talks that ran during the period
 	Latest     string   // the talk that the crew chose last
 	Sessions   []string
 }
 
 // ConvertPostponed carries out what PostponedFile describes, and then deletes that file. It copies
 // out the ordinary talks that were hidden with an unrecorded one (the "rescues"), moves the
-// recordings of each talkHold to where nothing serves them, and starts the talk that the crew chose
-// last. It needs no quorum, and must run before any recording is served, continued or deleted.
-// After an error, the next start repeats it.
+// recordings of each uncommittedPeriod to heldDir, where nothing serves them, and starts the talk
+// that the crew chose last. It needs no quorum, and must run before any recording is served,
+// continued or deleted. After an error, the next start repeats it.
 func (s *Service) ConvertPostponed(ctx context.Context) error {
 	path := filepath.Join(s.DataDir, PostponedFile)
 	text, err := os.ReadFile(path)
@@ -40,7 +40,7 @@ func (s *Service) ConvertPostponed(ctx context.Context) error {
 		return nil
 	}
 	var file struct {
-		Holds   map[media.LiveID]talkHold
+		Holds   map[media.LiveID]uncommittedPeriod
 		Rescues []talkRescue
 	}
 	if err == nil {
@@ -55,11 +55,11 @@ func (s *Service) ConvertPostponed(ctx context.Context) error {
 	for _, r := range file.Rescues {
 		err = errors.Join(err, s.copyRescuedTalks(ctx, r))
 	}
-	for id, h := range file.Holds {
-		for _, session := range h.Sessions {
+	for id, period := range file.Holds {
+		for _, session := range period.Sessions {
 			err = errors.Join(err, s.holdRecording(ctx, session))
 		}
-		err = errors.Join(err, s.startPostponedTalk(ctx, id, h))
+		err = errors.Join(err, s.startPostponedTalk(ctx, id, period))
 	}
 	pristine, pristineErr := s.Catalog.IsPristine(ctx)
 	err = errors.Join(err, pristineErr)
@@ -75,14 +75,15 @@ func (s *Service) ConvertPostponed(ctx context.Context) error {
 }
 
 // startPostponedTalk starts the talk that the crew chose last.
-func (s *Service) startPostponedTalk(ctx context.Context, id media.LiveID, h talkHold) error {
+func (s *Service) startPostponedTalk(ctx context.Context, id media.LiveID, period uncommittedPeriod) error {
 	stream, err := s.Catalog.Video(ctx, string(id))
 	if err != nil {
 		return catalog.IgnoreNotFound(err)
 	}
 	p, err := s.Talks.Get(ctx, stream.ID)
-	// An unrecorded talk that the hold does not list was started on another node, and must continue.
-	startedElsewhere := p.InUnrecordedTalk() && !slices.Contains(h.Unrecorded, p.Now.ID)
+	// An unrecorded talk that the period does not list was started on another node, and must
+	// continue.
+	startedElsewhere := p.InUnrecordedTalk() && !slices.Contains(period.Unrecorded, p.Now.ID)
 	if err != nil {
 		return err
 	}
@@ -91,7 +92,7 @@ func (s *Service) startPostponedTalk(ctx context.Context, id media.LiveID, h tal
 	}
 	var talk talks.Talk
 	for _, t := range p.Talks {
-		if t.ID == h.Latest {
+		if t.ID == period.Latest {
 			talk = t
 		}
 	}

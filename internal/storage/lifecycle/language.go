@@ -8,7 +8,8 @@ import (
 	"shoal/internal/storage/recording"
 )
 
-// EraseLanguage deletes the local files of a language, whose deletion the replicated state must record.
+// EraseLanguage deletes the local files of one language of a recording. It does not check that the
+// language was deleted: the caller must have found that deletion in the replicated state.
 func (m *Manager) EraseLanguage(session string, id media.RenditionID) error {
 	if m.opts.Store.IsGrowing(session) {
 		return ErrInProgress

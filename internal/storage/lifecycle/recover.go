@@ -12,7 +12,8 @@ import (
 // readyTimeout limits how long recovery waits for quorum.
 const readyTimeout = 3 * time.Second
 
-// checkReady returns errLater unless the catalog is up to date and may gain videos.
+// checkReady returns errLater, which makes the next sweep try again, unless the catalog is up to
+// date and may gain videos.
 func (m *Manager) checkReady(ctx context.Context) error {
 	if m.Recovery == nil {
 		return errLater
@@ -59,6 +60,8 @@ func (m *Manager) createVideo(ctx context.Context, session string, runs []record
 	if status.State == catalog.RecordingDiscarded || status.State == catalog.RecordingSaved {
 		return errLater
 	}
+	// A dropout is a period in which a show's source was lost and the stream's fallback played. If
+	// this recording holds such periods, show is the session of that show.
 	if show := runs[0].Run.DropoutOf; show != "" {
 		showStatus, err := m.Status(ctx, show)
 		if err != nil {

@@ -17,7 +17,8 @@ func (m *Manager) isReplaced(ctx context.Context, session string) (bool, error) 
 	return len(replacements) > 0, err
 }
 
-// revisitReplaced makes the sweep look at the recordings that were replaced after they had settled.
+// revisitReplaced makes Sweep examine the replaced recordings again. Sweep skips a recording whose
+// size is unchanged (see settledSizes), and so would not notice a replacement.
 func (m *Manager) revisitReplaced(ctx context.Context) error {
 	sessions, err := m.opts.Catalog.ReplacedSessions(ctx)
 	for _, session := range sessions {
@@ -45,8 +46,9 @@ func (m *Manager) completeSuccessors(ctx context.Context, session string) error 
 	return m.handOver(ctx, session, session, runs)
 }
 
-// handOver makes sure that some runs of recording src are in the recording of the session that owns
-// them, or in the recordings that have replaced it. It skips media that has been deleted.
+// handOver makes sure that the given runs of recording src are also in the recording of the session
+// owner. If owner has been replaced, the runs go to its successors instead. If owner has simply been
+// deleted, handOver does nothing. After an error, the caller must keep src.
 func (m *Manager) handOver(ctx context.Context, src, owner string, runs []recording.Listing) error {
 	if len(runs) == 0 {
 		return nil
@@ -73,8 +75,9 @@ func (m *Manager) handOver(ctx context.Context, src, owner string, runs []record
 	}
 	_, hasRoom := m.opts.Store.Free()
 	isBeingRecorded := status.State == catalog.RecordingOpen || m.opts.Store.IsGrowing(owner)
-	// Copy only if the disk has room and nothing is recording the owner. Either way, confirmCopy
-	// fails until the owner's recording has the segments, so the caller keeps src.
+	// Copy only if the disk has room and nothing is writing to owner's recording. Either way,
+	// confirmCopy fails until that recording has the segments. It checks only the main rendition, so
+	// on a full disk confirmLanguages checks the languages too.
 	if hasRoom && !isBeingRecorded {
 		err = m.copyRuns(ctx, src, owner, runs)
 	}

@@ -6,8 +6,10 @@ import (
 	"sync"
 )
 
-// settledSizes holds the size at which each session needed nothing more. It is safe for concurrent
-// use. It has an entry for each track of a music library, for which a sync.Map is too large.
+// settledSizes holds the size of each recording when Sweep last found nothing left to do for it.
+// Sweep skips such a "settled" recording until its size changes or its entry is forgotten. It is
+// safe for concurrent use. It uses a plain map, because each track of a music library has an entry
+// and a sync.Map would take too much memory.
 type settledSizes struct {
 	mu    sync.Mutex
 	sizes map[string]int64

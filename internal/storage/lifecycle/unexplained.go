@@ -33,8 +33,9 @@ func (m *Manager) isUnexplained(ctx context.Context, session string) (bool, erro
 	return len(runs) > 0 && !isRewindOnly(runs), err
 }
 
-// settleDiscarded erases a discarded recording. If the deletion stays unexplained, the media moves to a
-// session that the catalog does not know instead, and so becomes a private video.
+// settleDiscarded erases a discarded recording. If the deletion is still unexplained after
+// tombstoneDelay, it keeps the media instead, and moves it to rescuedSession. The catalog does not
+// know that session, so the next sweep recovers it as a private video.
 func (p *pass) settleDiscarded(ctx context.Context, session string, end uint64) error {
 	unexplained, err := p.isUnexplained(ctx, session)
 	if err != nil {
@@ -61,7 +62,8 @@ func (p *pass) settleDiscarded(ctx context.Context, session string, end uint64) 
 	return errLater // the next sweep creates the video
 }
 
-// rescuedSession returns the same UUID on every node, so that replicas become one video.
+// rescuedSession returns the session to which the media of an unexplained deletion moves. The UUID
+// is the same on every node, so that replicas become one video.
 func rescuedSession(session string) string {
 	const version = 4 // recordings are named only by version 4 UUIDs
 	return uuid.NewHash(sha256.New(), uuid.NameSpaceURL, []byte("shoal:rescued:"+session), version).String()

@@ -9,12 +9,12 @@ import (
 	"shoal/internal/storage/recording"
 )
 
-// boundary holds what decides where an untracked recording ends. A recording is untracked if its
-// broadcast may have rolled over to a next session without the catalog's knowledge, as after a
-// restore from a backup. The boundary can change although the recording does not, because any node
-// may find the next session at any time.
+// boundary holds what decides where an untracked recording ends. A rollover ends one session of a
+// broadcast and starts the next. A recording is untracked if the catalog may have missed such a
+// rollover, as after a restore from a backup. The boundary can change although the recording does
+// not, because any node may find the next session at any time.
 type boundary struct {
-	end       uint64
+	end       uint64 // the first segment that belongs to the next session
 	nextState catalog.RecordingState
 	nextSize  int64
 }
@@ -41,7 +41,7 @@ func (m *Manager) watchBoundaries(ctx context.Context) error {
 	return nil
 }
 
-// watchBoundary adds a session to those of watchBoundaries.
+// watchBoundary makes later calls of watchBoundaries check a session's boundary.
 func (m *Manager) watchBoundary(session string) {
 	if _, ok := m.sweep.boundaries[session]; !ok {
 		// The zero value is a placeholder, which the next watchBoundaries replaces.

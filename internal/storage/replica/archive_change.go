@@ -44,7 +44,8 @@ func (m *Manager) BucketFailing() bool {
 
 // BucketChange describes what would happen if another bucket replaced the current one.
 type BucketChange struct {
-	// Stranded lists the current bucket's only copies (see OnlyCopies) that the new bucket lacks.
+	// Stranded lists the sessions whose recordings would be lost: only the current bucket has them
+	// (see OnlyCopies), and the new bucket does not.
 	Stranded []string
 	// Unknown counts the new bucket's recordings that the catalog has never known.
 	Unknown int

@@ -20,9 +20,9 @@ const backfillTimeout = time.Hour
 var errNoLocalData = errors.New("no local data for the recording yet")
 
 // Backfill adds what this node has missed of a running recording: its start and its gaps, oldest
-// first. The last argument is the number of the segment at which this node joined. Backfill fetches
-// from the given node, which is also recording the broadcast. It stores the segments as separate runs
-// and does not change existing files. After a failure it can be called again, and resumes the transfer.
+// first. joinedAt is the number of the segment at which this node joined. Backfill fetches from the
+// given node, which is also recording the broadcast. It stores the segments as separate runs and
+// does not change existing files. After a failure it can be called again, and resumes the transfer.
 func (m *Manager) Backfill(ctx context.Context, session, node string, joinedAt uint64) error {
 	release, ok := m.reserveBackfill(session)
 	if !ok {
@@ -33,7 +33,7 @@ func (m *Manager) Backfill(ctx context.Context, session, node string, joinedAt u
 	if err != nil {
 		return fmt.Errorf("read recording %s: %w", session, err)
 	}
-	limit, ok := firstSegmentFrom(local, joinedAt)
+	firstRecorded, ok := firstSegmentFrom(local, joinedAt)
 	if !ok {
 		return errNoLocalData
 	}
@@ -46,7 +46,7 @@ func (m *Manager) Backfill(ctx context.Context, session, node string, joinedAt u
 	if err != nil {
 		return err
 	}
-	merge := missedPieces(local, remote, limit)
+	merge := missedPieces(local, remote, firstRecorded)
 	if free, isDiskUsable := m.store.Free(); !isDiskUsable || free < merge.Bytes()+diskReserve {
 		return errNoSpace
 	}
@@ -107,14 +107,14 @@ func firstSegmentFrom(local []recording.Listing, minNumber uint64) (first uint64
 }
 
 // missedPieces plans a merge that adds only the ranges of segments (pieces) that the local recorder
-// will never write itself. Those are the pieces that end before segment joinedAt, and the pieces
-// after which a local run of the same rendition has already begun. The merge never truncates
-// existing runs.
-func missedPieces(local, remote []recording.Listing, joinedAt uint64) recording.MergePlan {
+// will never write itself. Those are the pieces that end before firstRecorded, the first segment
+// that this node has recorded since it joined, and the pieces after which a local run of the same
+// rendition has already begun. The merge never truncates existing runs.
+func missedPieces(local, remote []recording.Listing, firstRecorded uint64) recording.MergePlan {
 	pieces := slices.DeleteFunc(recording.PlanMerge(local, remote).Pieces, func(p recording.Piece) bool {
 		end := p.Run.First + uint64(p.Len())
 		isLaterRun := func(l recording.Listing) bool { return l.Run.Rendition == p.Run.Rendition && l.Run.First >= end }
-		wasMissed := end <= joinedAt || slices.ContainsFunc(local, isLaterRun)
+		wasMissed := end <= firstRecorded || slices.ContainsFunc(local, isLaterRun)
 		return !wasMissed
 	})
 	slices.SortStableFunc(pieces, func(a, b recording.Piece) int { return cmp.Compare(a.Run.First, b.Run.First) })

@@ -15,8 +15,9 @@ var bucketFailed = &health.Reason{
 	EmailDelay:   10 * time.Minute,
 }
 
-// BucketCheck reports whether the S3 bucket accepts this node's requests. While worksOffline returns
-// true, as on a venue's board, a bucket that only waits for the line is no problem.
+// BucketCheck reports whether the S3 bucket accepts this node's requests. worksOffline reports
+// whether the node is meant to work without the Internet, as at a venue. A failure that a missing
+// connection explains is then no problem until it has lasted for outage.Patience.
 func (m *Manager) BucketCheck(worksOffline func() bool) health.Check {
 	observe := func(context.Context) ([]health.Result, error) {
 		if m.archive == nil {
@@ -40,7 +41,7 @@ func (a *archive) result(worksOffline bool) health.Result {
 		}
 		// A node that is expected to be online reports every failure. One that works offline reports
 		// only a failure that is more than a wait for its Internet connection.
-		const maxRefusals = 1
+		const maxRefusals = 1 // a refusal is a failure that a missing connection does not explain
 		if !worksOffline || b.failures.IsProblem(maxRefusals) {
 			return bucketFailed.Broken("", b.failures.Err.Error())
 		}

@@ -12,8 +12,8 @@ import (
 // damagePlace says where a recording was found to be damaged. Options.DamageFile holds one for each
 // such session, so that a restart does not make a damaged replay look healthy.
 type damagePlace struct {
-	Stamp    uint64 `json:"stamp"`
-	Position int    `json:"position"`
+	Stamp    uint64 `json:"stamp"`    // checksum of the files' names, sizes and modification times
+	Position int    `json:"position"` // the segment at which verification continues, counted over all runs
 }
 
 // saveDamage writes the places of all known damage.
@@ -34,8 +34,9 @@ func (m *Manager) saveDamage() {
 	}
 }
 
-// recheckDamage has the verifier read the places that an earlier process has saved. The verdict itself
-// is not stored, because the files may have been repaired meanwhile.
+// recheckDamage loads the file that saveDamage wrote before a restart, and asks the verifier to
+// check those recordings again, from the saved positions. A recording does not count as damaged
+// until then, because its files may have been repaired meanwhile.
 func (m *Manager) recheckDamage() {
 	text, err := os.ReadFile(m.damageFile)
 	if errors.Is(err, fs.ErrNotExist) {

@@ -16,7 +16,8 @@ type fault struct {
 	detail  string // in English
 }
 
-// faults returns what the verifier and the survey have found, warnings last. It reads only memory.
+// faults returns the damage that the verifier has found in the files, and the missing replicas that
+// the survey has counted. The most serious come first. It reads only memory.
 func (m *Manager) faults() []fault {
 	all := m.survey.overdue(m.now())
 	for session, found := range m.verifier.allDamaged() {
