@@ -18,7 +18,8 @@ var (
 		Page:         "/my/publishing",
 		EmailedSince: health.Release050,
 	}
-	// onlyCopy is for a withdrawn video's copy that is kept, because its recording cannot be read.
+	// onlyCopy reports a remote copy that should be deleted but is kept, because the video's local
+	// recording cannot be read.
 	onlyCopy = &health.Reason{
 		Code:         "only_copy",
 		Audience:     health.Owners,

@@ -13,7 +13,8 @@ import (
 // maxFailures is how many attempts in a row must fail before that is a problem. They take about 10 s.
 const maxFailures = 5
 
-// These are warnings, because the queue keeps trying. The email waits for a server that only restarts.
+// These are warnings, because the queue keeps trying. The email is delayed, so that a restart of the
+// remote server sends none.
 var (
 	accountUnreachable = &health.Reason{
 		Code:         "account_unreachable",
@@ -55,7 +56,7 @@ var (
 // defectReasons has a copy's "defects": the failures that further attempts would not change.
 var defectReasons = map[remote.Reason]*health.Reason{reasonIncomplete: copyIncomplete, remote.ProcessingFailed: copyUnplayable}
 
-// stepsWithDefect lists the steps that find a copy's defect, or may come before those.
+// stepsWithDefect lists the steps that find a copy's defect, and the steps that may run before them.
 var stepsWithDefect = []step{stepRestrict, stepUnlist, stepRename, stepDescribe, stepReveal, stepList, stepCheck, stepComplete}
 
 // waitReasons lists the failures that normally end by themselves, or that another check reports. They
@@ -64,7 +65,8 @@ var waitReasons = []remote.Reason{
 	reasonBoard, reasonSpareLine, reasonMedia, reasonOnlyCopy, remote.Processing, remote.Moderation, remote.RateLimited,
 }
 
-// result judges the attempts since the last progress. It returns false if there is nothing to judge.
+// result returns the health of a task, based on its attempts since it last made progress. The
+// boolean is false if there is nothing to report.
 func (a *attempt) result(subject string, reason *health.Reason) (health.Result, bool) {
 	if a == nil {
 		return health.Result{}, false

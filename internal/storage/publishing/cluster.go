@@ -39,7 +39,8 @@ type Cluster struct {
 	// HasRecording reports whether a node has a replica of a session's recording.
 	HasRecording func(session, node string) bool
 	// IsPartial reports whether a part of a replay is on an unreachable node right now. The replay's
-	// mark follows that within seconds. If IsPartial is nil, the mark is trusted.
+	// stored mark (see package partial) says the same, but may lag by some seconds. If IsPartial is
+	// nil, only that mark is used.
 	IsPartial func(context.Context, *catalog.Video) bool
 	// HasQueuedChanges reports whether changes to videos wait on this node.
 	HasQueuedChanges func() bool
@@ -78,9 +79,10 @@ func (q *Queue) activities(ctx context.Context) map[string]activity {
 }
 
 // checkBoards fails if a deletion or restriction of the video may be queued on a board, which is a
-// venue's node that accepts changes without quorum. An unreachable board counts only if it has the
-// recording, or if no board is reachable. The boards of a venue share their queues, so any other
-// one can answer for it.
+// venue's node that accepts changes without quorum. The boards of a venue share their queues, so a
+// reachable board can answer for an unreachable one. An unreachable board therefore causes a failure
+// only if it has the video's recording, or if no board is reachable. With skipUnreachable, it never
+// does.
 func (c *Cluster) checkBoards(ctx context.Context, v *catalog.Video, skipUnreachable bool) error {
 	errWaiting := &remote.Error{Reason: reasonBoard}
 	if c.HasQueuedChanges() {

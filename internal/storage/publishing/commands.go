@@ -29,8 +29,10 @@ CREATE TABLE publishing_copy (
 
 var errConflict = &state.Refusal{Code: "constraint", Text: "Publishing was changed by someone else. Try again."}
 
-// set replaces a destination or, if Video is set, one of its copies, provided that it is still Old.
-// An empty Old or Value stands for no record.
+// set is the Raft command that replaces one JSON record by Value. If Video is empty, the record is
+// the destination's. Otherwise it is that of the video's copy at the destination. The command fails
+// unless the record still equals Old. An empty Old means that there was no record, and an empty
+// Value deletes it.
 type set struct {
 	Destination string `json:"destination"`
 	Video       string `json:"video,omitempty"`

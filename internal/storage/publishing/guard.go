@@ -48,8 +48,8 @@ func (q *Queue) guardCopy(ctx context.Context, it *item, s step) context.Context
 		if err != nil {
 			return false, err
 		}
-		// The step must still be the next one, and the video must be unchanged. Only an upload
-		// outlasts edits of the texts, because the following steps send those.
+		// The step must still be the next one, and the video must be unchanged. An upload may
+		// continue after an edit of the title or description, because later steps send those texts.
 		return now.nextStep() == s && (s == stepUpload || now.source == planned), nil
 	}
 	return remote.WithGuard(ctx, &stepGuard{store: q.Store, isWanted: isWanted})

@@ -116,8 +116,8 @@ func loginError(err error) error {
 }
 
 // expire marks a destination's login as expired, which stops its work until the user logs in again.
-// It does nothing if Revision has changed since the failed task began, because the user may just
-// have logged in.
+// The argument is the destination as the failed task saw it. If its Revision has grown since, the
+// user may just have logged in again, so nothing changes.
 func (q *Queue) expire(ctx context.Context, failed *destination) error {
 	return q.Store.updateDestination(ctx, failed.ID, func(d *destination) {
 		if d.Revision == failed.Revision {

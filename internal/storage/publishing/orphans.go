@@ -8,15 +8,16 @@ import (
 	"shoal/internal/media"
 )
 
-// RegisterOrphans makes the deletion of a user reach their copies. Register must be called first.
+// RegisterOrphans adds the trigger that marks a deleted user's remote copies for removal. Register
+// must be called first.
 func RegisterOrphans(reg *state.Registry) {
 	reg.AddSchema(state.Schema{Package: "publishing_orphans", Steps: []string{orphanTrigger}})
 }
 
 // orphanTrigger passes a deleted user's destinations to an administrator, because removing the
-// copies needs their logins and may take days. Role 0 is catalog.Admin, and the last one cannot be
-// deleted. The first statement marks the copies for removal, except those of videos (v) that now
-// belong to another user's account (a).
+// copies needs their logins and may take days. Role 0 is catalog.Admin, and the last administrator
+// cannot be deleted. The first statement marks the copies for removal, except those of videos (v)
+// that now belong to another user's account (a).
 const orphanTrigger = `
 CREATE TRIGGER publishing_orphaned BEFORE DELETE ON user BEGIN
 	UPDATE publishing_copy SET value = json_patch(value, '{"discard":true,"excluded":true}')
@@ -29,7 +30,8 @@ CREATE TRIGGER publishing_orphaned BEFORE DELETE ON user BEGIN
 	WHERE user_id = OLD.id AND value ->> 'disconnected' IS NULL;
 END;`
 
-// isAbandoned reports whether a destination that is to be disconnected has nothing left to withdraw.
+// isAbandoned reports whether a destination is ready to be disconnected. Its user must have been
+// deleted or have asked to leave, and it must have no live stream in use and no copy left to remove.
 func (d *destination) isAbandoned(items []*item) bool {
 	hasLive := slices.ContainsFunc(d.Lives, func(l remoteLive) bool { return l.InUse })
 	return (d.Orphaned || d.Leaving) && !hasLive && !slices.ContainsFunc(items, (*item).hasBegun)

@@ -13,8 +13,8 @@ import (
 // private. Once the file has arrived, the old copy becomes the current one, and goes through the
 // same steps as a new upload.
 
-// canOverwrite reports whether a destination's copies can be overwritten. Shoal 0.6.0 would take such
-// an upload for an ordinary one, so it waits for all nodes to be upgraded.
+// canOverwrite reports whether a destination's copies can be overwritten. The answer is no until all
+// nodes are upgraded, because Shoal 0.6.0 would mistake such an upload for an ordinary one.
 func (q *Queue) canOverwrite(ctx context.Context, d *destination) (bool, error) {
 	if d.Kind != kindPeerTube || !q.Cluster.IsUpgraded() {
 		return false, nil
@@ -53,12 +53,15 @@ func (q *Queue) finishOverwrite(ctx context.Context, it *item) error {
 	}
 	return q.save(ctx, it, func(c *videoCopy) {
 		c.transfer, c.Replaced = c.arrived(old.Ref), transfer{}
-		c.Discard = c.Excluded // any other reason concerned only the upload
+		// Remove the result only if the user has excluded the video. Any other reason for Discard
+		// applied to the unfinished upload.
+		c.Discard = c.Excluded
 	})
 }
 
-// abortOverwrite does stepRemove for an upload that overwrites the old copy. If the upload has finished
-// unnoticed, its result is the only copy, and the following steps decide what becomes of it.
+// abortOverwrite cancels an upload that overwrites the old copy (stepRemove). The upload may have
+// finished unnoticed. The old file is then gone, so the new one is recorded as the copy, and later
+// steps decide whether to keep it.
 func (q *Queue) abortOverwrite(ctx context.Context, it *item) error {
 	if err := q.save(ctx, it, func(c *videoCopy) { c.Discard = true }); err != nil {
 		return err

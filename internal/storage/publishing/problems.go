@@ -17,7 +17,8 @@ type Problems struct {
 // Login names an account at which a user has logged in.
 type Login struct{ ID, Name string }
 
-// Refusal is a video whose upload a server has rejected. It is not sent again by itself.
+// Refusal is a video whose upload a server has rejected. The queue does not send it again until the
+// user asks.
 type Refusal struct {
 	Video   string // UUID
 	Account Login
@@ -52,8 +53,8 @@ func (s *Store) Problems(ctx context.Context) (p Problems, err error) {
 		}
 		for _, video := range videos {
 			it, err := s.item(ctx, d.ID, video)
-			// A hidden copy that is due for removal gets Discard only once it is safe to delete. Until
-			// then, it may be the only copy.
+			// The queue sets Discard on a hidden copy once it is safe to delete. A copy that is due
+			// for removal but lacks Discard is therefore being kept, because it may be the only one.
 			if err == nil && it.nextStep().removes() && !it.Discard {
 				p.OnlyCopies = append(p.OnlyCopies, OnlyCopy{Video: video, Title: cmp.Or(it.source.name, it.Name), Account: d.name()})
 			}
@@ -82,6 +83,8 @@ func (s *Store) refusals(ctx context.Context, d *destination) (all []Refusal, er
 	return all, nil
 }
 
+// hiddenVideos returns the UUIDs of the videos whose copies on WebDAV may have been moved to a
+// secret location (transfer.Hidden).
 func (s *Store) hiddenVideos(ctx context.Context, d *destination) ([]string, error) {
 	if d.Kind != kindWebDAV {
 		return nil, nil

@@ -6,7 +6,8 @@ import (
 )
 
 // Disconnect erases a destination's login and settings. The records of its copies stay, because a
-// server cannot always tell which videos it already has. The same account gets the same ID again.
+// server cannot always tell which videos it already has. If the same account is connected again, it
+// gets the same ID, and so finds those records.
 func (s *Store) Disconnect(ctx context.Context, id string) error {
 	d, err := s.destination(ctx, id)
 	if err != nil {
@@ -33,15 +34,16 @@ func (s *Store) resumeCopies(ctx context.Context, d *destination) error {
 		return err
 	}
 	for _, it := range items {
-		// Shoal 0.5.0 did not record whether a person or a storage limit removed a video. In that
-		// case, forget the copy instead of deleting it, because it may be the only one.
+		// Shoal 0.5.0 did not record whether a person or a storage limit removed a video. If the
+		// video is gone and the cause is unknown, forget the copy's record and leave its file on the
+		// server, because that may be the only copy.
 		mayBeOnlyCopy := it.isDeleted() && !it.source.deleted && !it.Discard
 		isOnlyQueued := !it.hasBegun() && !it.Excluded
 		err := s.updateCopy(ctx, d.ID, it.uuid, func(c *videoCopy) {
 			if mayBeOnlyCopy || isOnlyQueued {
 				*c = videoCopy{}
 			}
-			c.Playable = false // it may have been deleted there
+			c.Playable = false // the copy may have been deleted on the server meanwhile
 		})
 		if err != nil {
 			return err

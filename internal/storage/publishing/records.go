@@ -34,7 +34,7 @@ type destination struct {
 	Tokens      peertube.Tokens `json:"tokens,omitzero"`
 	RenewedAt   time.Time       `json:"renewedAt"`
 	Expired     bool            `json:"expired,omitempty"`
-	// Revision grows with the user's requests, which end any wait after a failure.
+	// Revision grows with the user's requests. A change makes the queue retry failed work at once.
 	Revision int `json:"revision"`
 	// StaleChannels means that the user has asked for Channels to be read again.
 	StaleChannels bool `json:"staleChannels,omitempty"`
@@ -46,12 +46,12 @@ type destination struct {
 }
 
 // videoCopy is what is wanted and known of one video at one destination. The zero value is a video
-// that waits because of destination.Automatic.
+// that waits to be copied only because its channel is in destination.Automatic.
 type videoCopy struct {
 	Name string `json:"name,omitempty"` // shown once the video is deleted
 	// Chosen is the video's privacy when the user chose it, or 0 if it is copied automatically.
 	Chosen     catalog.Privacy `json:"chosen,omitempty"`
-	Excluded   bool            `json:"excluded,omitempty"`   // the user has removed the copy, here or there
+	Excluded   bool            `json:"excluded,omitempty"`   // the user has removed the copy, in Shoal or on the server
 	Discard    bool            `json:"discard,omitempty"`    // the current transfer is to be removed
 	SkipBoards bool            `json:"skipBoards,omitempty"` // the user does not wait for unreachable boards
 	// Kept is the privacy of a video that was deleted only to free space. Its copy stays.
@@ -96,7 +96,8 @@ type transfer struct {
 	Upload      remote.Upload `json:"upload,omitzero"` // until Ref is known
 	Ref         remote.Ref    `json:"ref,omitzero"`
 	Extent      extent        `json:"extent,omitzero"` // Shoal 0.6.0 did not record it
-	// Refusal is why the server has rejected the upload or, once Ref is known, some detail.
+	// Refusal is the server's reason for rejecting the upload. Once Ref is known, the upload has
+	// succeeded, and the refusal concerns only a detail of the copy.
 	Refusal string `json:"refusal,omitempty"`
 	// Retry means that the user has asked to try again, so an unusable copy is replaced.
 	Retry bool `json:"retry,omitempty"`

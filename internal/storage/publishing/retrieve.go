@@ -23,8 +23,9 @@ type Uploads interface {
 	Cancel(user int64, id string) error
 }
 
-// retrieve saves a copy on WebDAV as a private video, and reports whether that video can replace it.
-// The video is processed in the background, so that takes several calls.
+// retrieve downloads a copy from WebDAV into a new, private local video. isSafe reports that this
+// video is complete, so that the remote copy may be deleted. The video is processed in the
+// background, so the caller must call retrieve until then.
 func (q *Queue) retrieve(ctx context.Context, it *item) (isSafe bool, err error) {
 	original, err := q.originalOf(ctx, it)
 	if err != nil {

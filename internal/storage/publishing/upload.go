@@ -34,7 +34,7 @@ func (q *Queue) send(ctx context.Context, t task, it *item) error {
 	}
 	if !it.hasUpload() {
 		if q.hasStaleMark(ctx, it, &v.Video) {
-			return errStaleMark
+			return errStaleMark // the replay is marked as partial, but its missing part is about to arrive
 		}
 		if err := q.checkChannel(ctx, it.to); err != nil {
 			return err

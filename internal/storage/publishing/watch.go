@@ -9,14 +9,16 @@ import (
 )
 
 // PeerTube calls a video published once its largest resolution is ready. The smaller ones may still
-// fail, above all after a change of privacy has moved their input. An account cannot ask whether such
-// jobs remain, so a copy is "watched" after each change: checked again at growing intervals.
+// fail, above all if a change of privacy has moved the file from which they are transcoded. An
+// account cannot ask whether such jobs remain, so a copy is "watched" after each change: checked
+// again at growing intervals.
 const watchPeriod = 24 * time.Hour
 
 func (t *transfer) isWatched() bool { return !t.WatchedSince.IsZero() }
 
-// watchCopy hands a copy that no longer plays back to stepCheck, which reports why. Only a successful
-// check ends the watch, so a node that was offline for days still finds a failure.
+// watchCopy checks a watched copy once. If the copy no longer plays, it clears Playable, so that the
+// queue runs stepCheck, which reports the cause. Only a successful check ends the watch, so a node
+// that was offline for days still finds a failure.
 func (q *Queue) watchCopy(ctx context.Context, it *item) error {
 	err := q.account(it.to).CheckPlayable(ctx, it.Ref)
 	if errors.Is(err, remote.ErrUnusable) || remote.ReasonOf(err) == remote.Moderation {

@@ -9,9 +9,10 @@ import (
 	"shoal/internal/storage/publishing/remote"
 )
 
-// CreateLive returns the live stream with a unique, temporary name. If there is none, it creates one
-// that is private and permanent. The server saves no replay, which could contain a talk that must not
-// be recorded.
+// CreateLive creates a private, permanent live stream with the given name, which must be unique and
+// is replaced later. If an earlier call has already created a stream with that name, CreateLive
+// returns that stream. The server saves no replay, which could contain a talk that must not be
+// recorded.
 func (c *Client) CreateLive(ctx context.Context, name string) (remote.Ref, error) {
 	found, err := search(ctx, c, newestVideos+"&isLive=true", func(e entry) (bool, error) { return e.Name == name, nil })
 	if err != nil {

@@ -52,9 +52,9 @@ func explainMove(err error) error {
 	return err
 }
 
-// HidingPlace returns a new location for a copy, to which no link leads. Its folder's name is random,
-// and starts with a dot to stay out of most listings. On Nextcloud, it is at the top of the account, which
-// cannot be shared.
+// HidingPlace returns a new location for a copy, to which no link leads. Its folder's name is
+// random, and starts with a dot to stay out of most listings. On Nextcloud, that folder is at the
+// top of the account, which cannot be shared. A leading slash in the ID marks such a location.
 func (c *Client) HidingPlace(ref remote.Ref) remote.Ref {
 	id := ".shoal-withdrawn-" + rand.Text() + "/" + path.Base(ref.ID)
 	if _, user := c.account(); user != "" {

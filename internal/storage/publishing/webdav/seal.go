@@ -18,8 +18,9 @@ import (
 // WebDAV cannot hide a file from those who can list its folder. A copy that must be neither lost nor
 // seen is therefore "sealed": replaced with one encrypted file, whose name says nothing.
 //
-// The key is the fragment of the sealed copy's URL. It is never sent to the server, and it survives
-// in the records of earlier releases, which would drop a field of its own.
+// The key is the fragment of the sealed copy's URL. A fragment is never sent to the server. The key
+// has no field of its own, because an earlier release would drop an unknown field when it saves the
+// record.
 const (
 	sealedName   = "video.sealed"
 	keySeparator = "#"
