@@ -10,7 +10,7 @@ import (
 	"shoal/internal/sys/memo"
 )
 
-// coverCacheSize covers the recent tracks of a few stations, in about 1 MB.
+// coverCacheSize is enough for the recent tracks of a few stations, in about 1 MB.
 const coverCacheSize = 64
 
 var (
@@ -32,9 +32,10 @@ func (g *Gallery) Cover(v *catalog.Video, large bool) ([]byte, error) {
 	if err != nil {
 		return nil, err
 	}
-	// The path includes the thumbnail's version, so an entry never goes stale, and the cache's
-	// index is always 0.
-	if cover, ok := g.covers.Get(0, path); ok {
+	// The cache can drop its entries when the replicated state's index changes. That is not needed
+	// here, because the path includes the thumbnail's version.
+	const fixedIndex = 0
+	if cover, ok := g.covers.Get(fixedIndex, path); ok {
 		return cover, nil
 	}
 	thumbnail, err := g.readFile(v.UUID, v.Poster, stored)
@@ -44,7 +45,7 @@ func (g *Gallery) Cover(v *catalog.Video, large bool) ([]byte, error) {
 	// When a track starts, all listeners request its cover. Crop it only once.
 	g.renderMu.Lock()
 	defer g.renderMu.Unlock()
-	return memo.Load(g.covers, 0, path, func() ([]byte, error) {
+	return memo.Load(g.covers, fixedIndex, path, func() ([]byte, error) {
 		images, err := poster.Fill(bytes.NewReader(thumbnail), size)
 		if err != nil {
 			return nil, err

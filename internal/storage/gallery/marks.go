@@ -112,7 +112,7 @@ func (g *Gallery) readFile(video string, version int64, size blob.PosterSize) ([
 }
 
 // IsUploaded reports whether a user chose a video's thumbnail. It returns false for a captured
-// frame, and also if the thumbnail's origin is unknown.
+// frame, and also if the thumbnail's file cannot be read.
 func (g *Gallery) IsUploaded(v *catalog.Video) bool {
 	m, err := g.markOf(v.UUID, v.Poster)
 	return err == nil && m.isUploaded
@@ -131,8 +131,9 @@ func (g *Gallery) originOf(ctx context.Context, v *catalog.Video, version int64)
 	if err != nil {
 		return origin.Origin{}, false, err
 	}
-	// An unmarked image of a replay or an upload may be cover art. If it is a frame, the command that
-	// trims the video removes it.
+	// A marked image says what it is. An unmarked image of a replay or an upload may be cover art,
+	// so it does not count as a frame. If it is an old frame after all, the command that trims the
+	// video removes it.
 	if m.isFrame || m.isUploaded || !v.IsLive {
 		return m.origin, m.isFrame, nil
 	}

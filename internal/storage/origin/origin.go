@@ -96,8 +96,8 @@ func (c *Checker) OfBroadcast(ctx context.Context, stream *catalog.Video) (Origi
 	if err != nil {
 		return Origin{}, err
 	}
-	// The span starts at the session's first segment, or at the first one that viewers may still
-	// get if that is later.
+	// The span starts at the session's first segment, unless viewers may no longer get that segment.
+	// It then starts at the first one that they may get.
 	firstBuffered, _ := cutoff.FirstSegment()
 	span := recording.Section{From: recording.Position{Number: max(link.Segment, firstBuffered)}}
 	return Origin{Kind: Broadcast, Video: stream.UUID, Session: session, Span: span, Access: stream.Access}, nil

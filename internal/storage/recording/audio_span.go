@@ -62,13 +62,13 @@ func (r *Recording) readAudioSpan(p *downloadPiece) (span audioSpan, err error) 
 	scan, track := &scanner{file: f}, p.audio().id
 	// Search forward for the first segment with audio, and then backward for the last one. A segment
 	// without audio has a span whose field segments is 0.
-	first := 0
-	for ; first < p.segmentCount && span.segments == 0; first++ {
-		if span, err = segmentAudio(x, scan, first, track); err != nil {
+	next := 0 // the first segment that the forward search has not read
+	for ; next < p.segmentCount && span.segments == 0; next++ {
+		if span, err = segmentAudio(x, scan, next, track); err != nil {
 			return span, err
 		}
 	}
-	for last := p.segmentCount - 1; last >= first; last-- {
+	for last := p.segmentCount - 1; last >= next; last-- {
 		final, err := segmentAudio(x, scan, last, track)
 		if err != nil {
 			return span, err

@@ -10,8 +10,9 @@ import (
 	"shoal/internal/sys/atomicfile"
 )
 
-// Slice returns the parts of the runs that have media sequence numbers in [from, to). A run that
-// loses its start can serve only as the remote side of PlanMerge.
+// Slice returns the parts of the runs that have media sequence numbers in [from, to). If a run loses
+// its start, no file has the resulting run's name. Such a result may be passed to PlanMerge only as
+// the second argument, the runs to copy from.
 func Slice(runs []Listing, from, to uint64) (sliced []Listing) {
 	for _, l := range runs {
 		// position converts a segment number to an index in l.entries, clamped to the run.

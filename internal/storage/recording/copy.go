@@ -84,6 +84,7 @@ func (r *Recording) listRunRange(run Run, from, to uint64) (Listing, error) {
 		return Listing{}, err
 	}
 	defer x.close()
+	// position converts a segment number to an index in the run, clamped to its entries.
 	position := func(number uint64) int { return int(min(number-min(number, run.First), uint64(x.entryCount))) }
 	i, j := position(from), position(to)
 	if i >= j {

@@ -21,6 +21,7 @@ func (r *Recording) Stretches() ([]Stretch, error) {
 	if err != nil {
 		return nil, err
 	}
+	// Each piece is one run. Adding its shift to a time in the run gives the playback time.
 	var all []Stretch
 	for _, p := range m.pieces {
 		all = append(all, Stretch{

@@ -52,6 +52,8 @@ func (m *MergePlan) Preview(existing []Listing) Summary {
 		if p.Run.Rendition != media.Main {
 			continue
 		}
+		// An entry's minDTS and maxEnd are the earliest and latest media time in its source run so
+		// far.
 		first, last := &p.entries[0], &p.entries[len(p.entries)-1]
 		start := last.minDTS
 		if first.priorCounts != (tally{}) { // the piece begins within its source run

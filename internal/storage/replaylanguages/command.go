@@ -26,8 +26,8 @@ type deleteLanguage struct {
 	Session string `json:"session"`
 	Code    string `json:"code"`
 	Bytes   int64  `json:"bytes,omitempty"` // by which the recording shrinks
-	// Video also loses the language if an edit of its timeline has given it another recording
-	// since.
+	// Video is the UUID of the replay. If an edit of the timeline has given it another recording
+	// since the request, the language is deleted from that recording too.
 	Video string `json:"video,omitempty"`
 }
 
@@ -68,8 +68,9 @@ func (c deleteLanguage) Restrict(tx *state.Tx) error {
 	return nil
 }
 
-// successors lists the recordings into which edits have copied the language, while a board had the
-// command in its queue. Edits that followed the deletion have copied none of it.
+// successors lists the session and the recordings into which edits have copied its language. Such
+// edits can happen while the command waits in an offline board's queue. The search stops at a
+// recording whose language is already deleted, because later edits have not copied that language.
 func (c deleteLanguage) successors(tx *state.Tx) ([]string, error) {
 	ctx := context.Background()
 	hasEdits, err := state.HasTable(ctx, tx, "replacement")
@@ -96,8 +97,9 @@ func (c deleteLanguage) deleteFrom(tx *state.Tx, session string, bytes int64) er
 	if _, err := tx.Exec(`UPDATE recording SET bytes = max(bytes - ?, 0) WHERE session = ?`, bytes, session); err != nil {
 		return err
 	}
-	// The trim's modification time is the version of what a recording shows. Raising it renews the
-	// downloads, and refuses a moved cut whose copies were made with the language.
+	// The trim's modification time is the version of what a recording shows. Raising it gives the
+	// downloads a new version. It also makes the cluster refuse a pending edit whose new recordings
+	// were copied with the language.
 	_, err = tx.Exec(`INSERT INTO trim (session, section, modified, start_at, end_at, duration, description, description_start)
 		SELECT session, '{}', ?2, 0, 0, duration, '', 0 FROM recording WHERE session = ?1
 		ON CONFLICT (session) DO UPDATE SET modified = max(?2, modified + 1000)`, session, tx.Now().UnixMilli())

@@ -68,9 +68,10 @@ func (s *Store) Deleted(ctx context.Context) (map[string][]media.RenditionID, er
 	return deleted, nil
 }
 
-// IsDeleted reports whether a language of a session's recording is deleted. While the state cannot
-// be read, it goes by the last answer. Hiding all languages would be safe for viewers, but a copy
-// of the recording would then lose them. They are all hidden only if there has been no answer yet.
+// IsDeleted reports whether a language of a session's recording is deleted. If the state cannot be
+// read, it uses the last successful lookup. Reporting every language as deleted would be safe for
+// viewers, but a copy of the recording would then lose them. That is done only if no lookup has
+// succeeded yet.
 func (s *Store) IsDeleted(session string, id media.RenditionID) bool {
 	ctx, cancel := context.WithTimeout(context.Background(), lookupTimeout)
 	defer cancel()
@@ -83,7 +84,8 @@ func (s *Store) IsDeleted(session string, id media.RenditionID) bool {
 	return last == nil || slices.Contains(last.deleted[session], id)
 }
 
-// Withdrawals returns the kind that deletes a restored replay's languages again.
+// Withdrawals tells package withdrawals how to delete the languages again after a backup from before
+// their deletion is restored.
 func (s *Store) Withdrawals() withdrawals.Kind {
 	return withdrawals.Content[deleteLanguage]{
 		Info: withdrawals.Info{Name: "deleted languages", Table: table, Commands: []string{"replaylanguages.delete"}},

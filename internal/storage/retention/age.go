@@ -43,7 +43,8 @@ func (e *Enforcer) updateAges(ctx context.Context) ([]replay, error) {
 	return replays, nil
 }
 
-// ageKey returns a replay's key in Clock.Ages. Publishing a private replay restarts its age.
+// ageKey returns a replay's key in Clock.Ages. The key includes the time from recording to
+// publication. Publishing a private replay therefore gives it a new key, which restarts its age.
 // Correcting the clock moves both dates equally, so the key and the age stay the same.
 func ageKey(r catalog.ReplayDate) string {
 	return fmt.Sprintf("%s+%d", r.Video, r.Published.Sub(r.Recorded).Milliseconds())

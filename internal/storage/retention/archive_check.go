@@ -29,7 +29,8 @@ var (
 	}
 )
 
-// ArchiveCheck reports the stations that cannot keep as many days of their output as they are set to.
+// ArchiveCheck reports the stations that cannot keep as many days of their output as they are set
+// to. Those recorded days are a station's "archive".
 func (e *Enforcer) ArchiveCheck() health.Check {
 	return health.Check{
 		Name:     "archive",

@@ -15,8 +15,8 @@ var episodesAtRisk = &health.Reason{
 	EmailedSince: health.Release050,
 }
 
-// Check reports the stations whose episodes a limit is about to delete. An administrator who wants
-// that dismisses the alert, which then returns only if a limit is changed.
+// Check reports the stations whose episodes a limit is about to delete. An administrator who accepts
+// the deletion dismisses the alert. The alert then returns only if a limit is changed.
 func (e *Enforcer) Check() health.Check {
 	return health.Check{Name: "episodes", Scope: health.OfVideo, Reasons: []*health.Reason{episodesAtRisk}, Observe: e.observe}
 }
@@ -25,7 +25,7 @@ func (e *Enforcer) observe(context.Context) ([]health.Result, error) {
 	var results []health.Result
 	for _, w := range e.Warnings() {
 		r := episodesAtRisk.Broken(string(w.Stream), "")
-		// A dismissal applies to one Event, so other limits raise the alert again.
+		// A dismissal applies to one Event, so changing a limit raises the alert again.
 		r.Event = w.Limits
 		results = append(results, r)
 	}

@@ -32,7 +32,7 @@ func (e *Enforcer) Warnings() []Warning {
 func (e *Enforcer) updateWarnings(atRisk []replay, limits catalog.ReplayLimits) map[media.LiveID]bool {
 	neverWarned := e.clock.Warnings.IsNew() && len(e.Warnings()) == 0
 	if len(atRisk) == 0 && neverWarned {
-		return nil // most nodes never need the file
+		return nil // do not create the file that stores the ages of warnings; most nodes never need it
 	}
 	limitsID := fmt.Sprintf("%d-%d", limits.MaxBytes, limits.MaxAge.Milliseconds())
 	key := func(stream media.LiveID) string { return string(stream) + "+" + limitsID }
@@ -48,9 +48,9 @@ func (e *Enforcer) updateWarnings(atRisk []replay, limits catalog.ReplayLimits) 
 	e.warnings.Store(&warnings)
 	e.warnUnsaved(e.clock.Warnings.Update(keys))
 
-	warned := map[media.LiveID]bool{}
+	isNoticeOver := map[media.LiveID]bool{}
 	for _, w := range warnings {
-		warned[w.Stream] = e.clock.Warnings.Age(key(w.Stream)) >= noticePeriod
+		isNoticeOver[w.Stream] = e.clock.Warnings.Age(key(w.Stream)) >= noticePeriod
 	}
-	return warned
+	return isNoticeOver
 }

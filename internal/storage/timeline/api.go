@@ -13,7 +13,8 @@ import (
 	"shoal/internal/storage/trim"
 )
 
-// forwardedParts is how many of a stream's latest parts choose the node for a request.
+// forwardedParts is how many of a stream's latest parts (replays) onHolder considers when it looks
+// for a node that has their recordings.
 const forwardedParts = 50
 
 // Operations implements api.Routes.
@@ -43,14 +44,15 @@ func (s *Service) Operations() []api.Operation {
 	return all
 }
 
-// onHolder wraps a handler, so that it runs on a node that has the recordings, and so that the call's
-// video is the stream.
+// onHolder wraps a handler, so that it runs on a node that has the stream's recordings. The request
+// may name the stream or one of its replays. The handler always finds the stream in Call.Video.
 func (s *Service) onHolder(run func(*api.Call) error) func(*api.Call) error {
 	return func(c *api.Call) error {
 		if err := s.loadStream(c); err != nil {
 			return err
 		}
-		// A node that runs an edit has its recordings, and is the only one to know how it goes.
+		// If this node has an edit of the stream, it also has the recordings, and no other node
+		// knows the edit's progress.
 		if s.Progress(c.Video.UUID).State != StateIdle {
 			return run(c)
 		}
@@ -58,7 +60,7 @@ func (s *Service) onHolder(run func(*api.Call) error) func(*api.Call) error {
 		if err != nil {
 			return err
 		}
-		// A time that is missing or invalid is zero here. The handler reports the latter.
+		// A time that is missing or invalid is zero here. The handler rejects an invalid one later.
 		from, _ := time.Parse(time.RFC3339, c.Request.URL.Query().Get("from"))
 		to, _ := time.Parse(time.RFC3339, c.Request.URL.Query().Get("to"))
 		var sessions []string

@@ -26,8 +26,8 @@ func (s *Service) separateDropouts(ctx context.Context, stream int64, all []Peri
 }
 
 // divideGaps returns the times in all that music does not cover, and those that it covers. Both
-// arguments must be in order. Music that comes within dropoutTolerance of a gap's end reaches that
-// end.
+// arguments must be in order. If music starts or ends within dropoutTolerance of a gap's edge, it
+// counts as reaching that edge.
 func divideGaps(all []Period, music []aircheck.Period) (gaps, dropouts []Period) {
 	gaps, dropouts = []Period{}, []Period{}
 	// rest is what is left of a gap after the music so far.

@@ -25,9 +25,9 @@ type newRecording struct {
 
 // createRecordings writes the recordings and then calls commit, which proposes the command that
 // gives them videos. The recordings keep temporary names until commit has succeeded, so that a
-// failure or a crash leaves nothing to delete or to recover. If the command is applied although
-// commit fails, the recordings are therefore lost, so the command must record how to copy them
-// again.
+// failure or a crash leaves nothing to delete or to recover. The command may be applied although
+// commit returns an error. The new recordings are then deleted all the same, so the command must
+// record how to copy them again (see restorePart and catalog.Replacement).
 func (s *Splitter) createRecordings(ctx context.Context, all []newRecording, commit func() error) (err error) {
 	var drafts []*blob.Draft
 	defer func() {
@@ -44,7 +44,8 @@ func (s *Splitter) createRecordings(ctx context.Context, all []newRecording, com
 		if err := r.write(draft.Dir); err != nil {
 			return err
 		}
-		draft.Prepare(ctx) // or the videos would lack their media for long after commit
+		// Do the slow part of Keep now, because the videos lack their media between commit and Keep.
+		draft.Prepare(ctx)
 	}
 	if err := commit(); err != nil {
 		return err

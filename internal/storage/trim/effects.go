@@ -12,8 +12,10 @@ func (c *setTrim) Declare() effect.Declaration {
 	}}
 }
 
-// Declare names a source whose video stays. The queue would take the video of any other for one that a
-// user has deleted. The command is proposed in the background, without its user.
+// Declare tells the offline queue which video the edit changes. An edit turns source replays into
+// target replays, and deletes the video of each source that no target keeps. The declaration names a
+// source whose video is kept, because the queue would mistake a missing video for a user's deletion.
+// The command is Automatic, because it is proposed in the background, without its user.
 func (c *recut) Declare() effect.Declaration {
 	offline := &effect.Offline{Label: effect.TimelineLabel, Automatic: true}
 	for _, t := range c.Targets {

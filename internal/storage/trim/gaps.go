@@ -20,7 +20,8 @@ type Gaps []Gap
 // compares the cut points and duration of the whole recording with those of the kept format.
 func findGaps(whole, kept []recording.CutPoint, wholeEnd, keptEnd time.Duration) (gaps Gaps) {
 	var removed time.Duration
-	// add takes the two times of one point. If they have drifted further apart, a gap precedes it.
+	// add takes the time of one point in the whole recording and in the replay. If the two differ by
+	// more than the gaps so far explain, another gap precedes the point.
 	add := func(recordingTime, replayTime time.Duration) {
 		if length := recordingTime - replayTime - removed; length > snapTolerance {
 			gaps = append(gaps, Gap{replayTime + removed, length})

@@ -33,7 +33,8 @@ func label(part, kept recording.Format, all []recording.Format) string {
 const maxPartName = 120
 
 // IsDefaultName reports whether a split could have given the part that name, which is the replay's
-// name with " (LABEL)" appended. The label is not stored, so any that fits the part's format counts.
+// name with " (LABEL)" appended. The label is not stored, so any label that fits the part's format
+// counts.
 func (p Part) IsDefaultName(name, replayName string) bool {
 	start := strings.LastIndex(name, " (")
 	if start < 0 {
@@ -47,7 +48,7 @@ func (p Part) IsDefaultName(name, replayName string) bool {
 	return (base == replayName || isShortened) && isClosed && isLabel(text, p.format)
 }
 
-// isLabel reports whether label can return text for a part's format.
+// isLabel reports whether the function label can return text for a part's format.
 func isLabel(text string, part recording.Format) bool {
 	// Remove each word that a label can have, in order. Nothing may be left.
 	rest := text + ", "

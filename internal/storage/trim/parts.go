@@ -7,9 +7,10 @@ import (
 	"shoal/internal/storage/recording"
 )
 
-// commit copies each part of a split replay into a separate recording, and proposes the split
-// command. Several nodes may do this at the same time, and the first command wins. A proposal that
-// timed out may still be applied later, in which case restorePart copies the parts again.
+// commit carries out a split, which gives each further format of a replay a video of its own (a
+// "part"). It copies each part into a separate recording, and proposes the split command. Several
+// nodes may do this at the same time, and the first command wins. A proposal that timed out may
+// still be applied later, in which case restorePart copies the parts again.
 func (s *Splitter) commit(ctx context.Context, rec *recording.Recording, cmd splitReplayV3) error {
 	defer s.Replicas.Wake()
 	if len(cmd.Parts) == 0 {

@@ -189,8 +189,9 @@ func (s *Store) Section(session string) (recording.Section, error) {
 	if err := errors.Join(err1, err2); err != nil {
 		return recording.Section{}, err
 	}
-	// A node that missed a rollover has media of the next session, whose audience may be narrower.
-	// The section therefore ends where that session begins.
+	// A rollover ends one session of a broadcast and starts the next. A node that missed one has
+	// recorded media of the next session, whose audience may be narrower. The section therefore ends
+	// where that session begins.
 	end := status.EndSegment
 	endsEarlier := t.Section.Limited && t.Section.Limit <= end
 	if end != catalog.NoEndSegment && !endsEarlier {

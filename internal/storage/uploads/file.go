@@ -134,9 +134,9 @@ func (u *Uploads) queuedFiles() []*file {
 	return complete
 }
 
-// expiredFailures returns the failed files to delete. Failed files are kept, newest first, only while the
-// disk has as much free space again as they take up, and for at most failedRetention. The caller must
-// hold u.mu.
+// expiredFailures returns the failed files to delete. A failed file is kept for at most
+// failedRetention. The kept files together may also be no larger than the disk's free space, and the
+// newest are kept first. If hasSpace is false, none is kept. The caller must hold u.mu.
 func (u *Uploads) expiredFailures(failed []*file, free int64, hasSpace bool) (expired []*file) {
 	slices.SortFunc(failed, func(a, b *file) int { return b.Failed.Compare(a.Failed) })
 	for _, f := range failed {

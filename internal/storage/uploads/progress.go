@@ -88,15 +88,17 @@ func (u *Uploads) progress(f *file) Progress {
 // Again retries the processing of a file that has failed. It returns ErrNotFound if the file is
 // gone, and ErrProcessing if it is already being processed.
 func (u *Uploads) Again(ctx context.Context, video string) error {
+	const checkOnly, queueAgain = false, true
 	// First only check the file. It is queued below, once the catalog has accepted the retry.
-	if _, _, err := u.findFailed(video, false); err != nil {
+	if _, _, err := u.findFailed(video, checkOnly); err != nil {
 		return err
 	}
 	if err := u.Catalog.RetryUpload(ctx, video); err != nil {
 		return err
 	}
-	// If the file has just been removed, failLost marks the upload as failed.
-	f, meta, err := u.findFailed(video, true)
+	// If the file has just been removed, the catalog now waits for it in vain. Uploads.failLost
+	// later notices that, and marks the upload as failed again.
+	f, meta, err := u.findFailed(video, queueAgain)
 	if err != nil {
 		return err
 	}

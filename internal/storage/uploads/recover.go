@@ -18,7 +18,8 @@ func (u *Uploads) recoverFile(ctx context.Context, f *file, l lane, meta *Metada
 	u.mu.Unlock()
 	meta.User = 0 // the ID may now be another user's, whose quota does not apply
 	if meta.Film == nil {
-		// The next step checks the catalog again, in case this node's copy was only behind.
+		// The file is not converted yet. The catalog is checked again before its next step, in case
+		// this node's catalog was only out of date.
 		return u.probeOrConvert(ctx, f, l, meta)
 	}
 	u.discard(f)
@@ -27,7 +28,8 @@ func (u *Uploads) recoverFile(ctx context.Context, f *file, l lane, meta *Metada
 
 // isDeleted reports whether an upload's video is known to have been deleted.
 func (u *Uploads) isDeleted(ctx context.Context, upload *catalog.NewUpload) bool {
-	// In this order, a video that is replicated between the two reads is not mistaken for deleted.
+	// Ask IsUntracked before looking up the video. In the other order, a video that reaches this
+	// node between the two reads would be missing first and tracked afterwards, and so look deleted.
 	untracked, err := u.Lifecycle.IsUntracked(ctx, upload.Session)
 	if err != nil {
 		return false

@@ -9,20 +9,20 @@ import (
 // timestamp from the number of frames before it. ffmpeg's own timestamps start again wherever the
 // input's sample rate or channels change, because it then rebuilds its filters.
 type audioRetimer struct {
-	flv     io.Reader
-	pending bytes.Reader // the unread part of a header
-	skip    int64        // bytes to pass through after it
-	header  [13]byte     // of a tag, with the first two bytes of its data
-	frames  int64
+	flv       io.Reader
+	pending   bytes.Reader // the unread part of a header
+	unchanged int64        // bytes after the header that are passed on unchanged
+	header    [13]byte     // of a tag, with the first two bytes of its data
+	frames    int64
 }
 
 func retimeAudio(flv io.Reader) io.Reader {
 	const fileHeaderSize = 13
-	return &audioRetimer{flv: flv, skip: fileHeaderSize}
+	return &audioRetimer{flv: flv, unchanged: fileHeaderSize}
 }
 
 func (r *audioRetimer) Read(p []byte) (int, error) {
-	if r.pending.Len() == 0 && r.skip == 0 {
+	if r.pending.Len() == 0 && r.unchanged == 0 {
 		if err := r.nextTag(); err != nil {
 			return 0, err
 		}
@@ -30,8 +30,8 @@ func (r *audioRetimer) Read(p []byte) (int, error) {
 	if r.pending.Len() > 0 {
 		return r.pending.Read(p)
 	}
-	n, err := r.flv.Read(p[:min(int64(len(p)), r.skip)])
-	r.skip -= int64(n)
+	n, err := r.flv.Read(p[:min(int64(len(p)), r.unchanged)])
+	r.unchanged -= int64(n)
 	return n, err
 }
 
@@ -46,7 +46,7 @@ func (r *audioRetimer) nextTag() error {
 	}
 	r.pending.Reset(h)
 	// Two bytes of the data have already been read with the header.
-	r.skip = int64(h[1])<<16 + int64(h[2])<<8 + int64(h[3]) - 2 + trailerSize
+	r.unchanged = int64(h[1])<<16 + int64(h[2])<<8 + int64(h[3]) - 2 + trailerSize
 	isAAC := h[11]>>4 == aac
 	if isConfig := isAAC && h[12] == 0; h[0] != audioTag || isConfig {
 		return nil
