@@ -19,8 +19,9 @@ const (
 	// FullSize is the size of an unused ballast, in bytes.
 	FullSize = 8 << 20
 
-	// firstStepBytes is enough for a small file and its second copy. WriteFile releases so little
-	// because whatever has filled the disk may take the rest.
+	// firstStepBytes is how much WriteFile releases at first. It is enough for a small file and the
+	// spare copy that damage.WriteFile keeps. Any surplus could be taken by whatever has filled the
+	// disk.
 	firstStepBytes = 64 << 10
 )
 

@@ -28,8 +28,9 @@ type attempt struct {
 	err   error // valid once done is closed
 }
 
-// Save calls write in the background, and returns the result of Wait(Patience). The function must
-// write the state as it is when it runs, because it replaces any that has not started yet.
+// Save calls write in the background, and returns the result of Wait(Patience). If an earlier call's
+// write has not started yet, this one replaces it. The function must therefore write the state as it
+// is when the function runs.
 func (s *Saver) Save(write func() error) error {
 	s.mu.Lock()
 	if s.waiting == nil {

@@ -6,29 +6,29 @@ import "shoal/cluster/state"
 // the board reaches the cluster again, its queued commands are applied there. That is the merge.
 //
 // The command is refused at the merge if the cluster has changed its user or its subject meanwhile.
-// A merge cannot roll back a single command. A command must therefore never be refused after it
-// has already made something visible to more people.
+// A merge cannot roll back a single command. Whoever writes a command must therefore make all of its
+// checks before it makes anything visible to more people.
 type Offline struct {
 	Target Target
 	// Label names a refused command to users. It is empty if they need not know.
 	Label string
-	// EditedSession is set for an edit of a timeline. Its refusal is reported for the stream of that
-	// session, although the command is proposed without its user.
+	// EditedSession is set for an edit of a timeline, which is proposed without its user. If the
+	// merge refuses the edit, the refusal is still reported, for the stream of this session.
 	EditedSession string
 	// ReplayName is the title of the replay that the command creates, unless that is the default.
 	ReplayName string
 	// Find reports whether this command withdraws something from the given state. If it is nil, the
-	// answer follows from Declaration.Withdraws. The queue notices a narrower audience or a trim by
-	// itself.
+	// answer follows from Declaration.Withdraws. Find need not report a narrower audience or a trim,
+	// because package offline detects those from the state before and after the command.
 	Find func(state.Querier) (Finding, error)
 
 	Creates     bool // the target does not exist before the command
-	Unguarded   bool // cannot widen an audience, so it applies whatever the cluster has changed
+	Unguarded   bool // cannot widen an audience, so a change to its user or stream does not refuse it
 	Automatic   bool // is also proposed without a user
-	AnyCluster  bool // is also queued in a cluster with automatic voters
+	AnyCluster  bool // is queued on any node, not only on a board
 	Since040    bool // is also queued while the cluster has nodes that run Shoal 0.4.0
 	Bulky       bool // is the first to be refused when the queue fills up
-	HasDeadline bool // must follow the end of a broadcast within some time
+	HasDeadline bool // is valid only for a while after a broadcast ends; time in the queue does not count
 }
 
 // TimelineLabel is the Label of an edit of a timeline, which a refusal does not undo.
@@ -60,8 +60,8 @@ const (
 	Withdrawn
 )
 
-// A Restrictor is a command of which the part that withdraws something applies even if a merge
-// refuses the command.
+// A Restrictor is a command with a part that withdraws something. A merge applies that part even if
+// it refuses the command.
 type Restrictor interface {
 	// Restrict applies that part. It is a step of a Raft command, so it must never change.
 	Restrict(*state.Tx) error

@@ -5,7 +5,8 @@ import (
 	"time"
 )
 
-// Check declares how one kind of promise is checked.
+// Check declares how one kind of promise is checked. A promise is something that an owner has turned
+// on and expects to work, such as recording a stream.
 type Check struct {
 	// Name identifies the check in the API and in metrics, so it must never change.
 	Name  string
@@ -58,7 +59,8 @@ type Reason struct {
 	Page string
 	// EmailedSince is the first release that sends the problem by email, or NeverEmailed.
 	EmailedSince Release
-	// EmailDelay is how long the problem must last before it is sent, and stops the heartbeat.
+	// EmailDelay is how long the problem must last before it is sent by email and before it stops
+	// the heartbeat.
 	EmailDelay time.Duration
 }
 
@@ -73,8 +75,9 @@ const (
 	AllUsers
 )
 
-// Release identifies the reasons that a release sends by email. During an upgrade, a newer node sends
-// those that the cluster's usual sender does not know.
+// Release identifies the reasons that a release sends by email. During an upgrade, the node that
+// usually sends the emails may run an older release. A newer node then sends the reasons that the
+// older release does not know.
 type Release int
 
 // The releases that added reasons.

@@ -8,9 +8,10 @@ import (
 
 // Merger combines the results of several nodes. It is safe for concurrent use.
 //
-// A node that stops reporting must not look healthy. The node that knows what is promised therefore
-// returns an Expected result for each promise that another node observes. The Merger drops that result
-// if the other node has reported, and otherwise leaves it Unknown.
+// A node that stops reporting must not look healthy. A promise is something that should work, such
+// as a restream. If one node knows of a promise that another node observes, the first node returns a
+// placeholder for it (see Expected). The Merger drops the placeholder if the observing node has
+// reported. Otherwise the placeholder stays, with the state Unknown.
 type Merger struct {
 	monitor *Monitor
 
@@ -21,8 +22,9 @@ type Merger struct {
 // NewMerger returns a Merger that describes problems as the given Monitor does.
 func NewMerger(m *Monitor) *Merger { return &Merger{monitor: m} }
 
-// Merge returns the results of all nodes without the Expected ones that have been reported. If
-// hasOlderNode is true, a missing report is no problem, because that node cannot make it.
+// Merge returns the results of all nodes without the Expected ones that have been reported.
+// hasOlderNode means that some node runs an older release, which may lack the check. A missing
+// report is then no problem.
 func (g *Merger) Merge(results []Result, hasOlderNode bool) []Result {
 	isListed := map[promise]bool{}
 	for i := range results {

@@ -13,7 +13,7 @@ import (
 	"github.com/chromedp/chromedp"
 )
 
-// Frame returns the page's first frame, whatever its origin. Eval, Do, Wait and Click then apply to
+// Frame returns the page's first iframe, whatever its origin. Eval, Do, Wait and Click then apply to
 // the frame's document, and the other methods to the whole tab. The frame must share the page's
 // process, as it does in Shared, StartLowCPU and StartInNamespace.
 func (p *Page) Frame() *Page {
@@ -43,6 +43,8 @@ func (p *Page) recordContext(c *runtime.ExecutionContextDescription) {
 	if err := json.Unmarshal(c.AuxData, &owner); err != nil {
 		return // it belongs to no frame
 	}
+	// A frame can have several script contexts. Only the default one runs the document's own
+	// scripts.
 	if !owner.IsDefault {
 		return
 	}
