@@ -37,7 +37,8 @@ type mainPart struct {
 	firstPTS, maxPTS   int64
 }
 
-// startsGroup reports whether players can switch renditions at the part.
+// startsGroup reports whether the part starts a segment with a keyframe, so that players can switch
+// renditions there.
 func (p *mainPart) startsGroup() bool { return p.number == 0 && p.startsWithKeyframe }
 
 // history holds the recent parts of the main rendition.
@@ -58,8 +59,11 @@ func (c *Cutter) addToHistory(chunk *media.Chunk, u *media.Unit) {
 	}
 	p := &c.history.open
 	if p.init != nil && (p.segment != chunk.Segment || p.number != chunk.Part) {
-		c.closeHistoryPart(p.segment != chunk.Segment)
+		endsSegment := p.segment != chunk.Segment
+		c.closeHistoryPart(endsSegment)
 	}
+	// origin and c.video.base are the same moment, the last discontinuity or the start of the
+	// stream. origin is on the encoder's clock, and base is on the written clock.
 	origin := c.video.ticks(c.origin)
 	if p.init == nil {
 		*p = mainPart{init: c.init, segment: chunk.Segment, number: chunk.Part, clockOffset: c.video.base - origin}

@@ -105,7 +105,7 @@ func (t *track) nominalDuration(u *media.Unit, limit int64) int64 {
 }
 
 // frameFillsPart reports whether one frame fills a part, which leaves later frames no room to
-// recover lag.
+// recover lag. target is the part target in ticks, which is also the maximum sample duration.
 func (t *track) frameFillsPart(target int64) bool { return isLongEnough(t.frameTicks, target) }
 
 // allowedLag returns how far the written clock may lag.
@@ -125,6 +125,7 @@ func (t *track) allowedLag(target int64) int64 {
 // Extensions treat a decode time step of more than two samples as a discontinuity, and drop
 // everything until the next keyframe (section 3.5.8, coded frame processing).
 func (t *track) gapBefore(lateTicks, limit int64) int64 {
+	// remainingLag is the lag that would be left after a sample of the maximum duration.
 	remainingLag := lateTicks + t.frameTicks - limit
 	gap := remainingLag - t.ticks(maxLag)
 	if t.reordered {

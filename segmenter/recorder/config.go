@@ -14,8 +14,9 @@ type Config struct {
 	// Keep is the retention period of a recording that exists only for rewind (DVR). Older media
 	// may be deleted. Zero keeps everything.
 	Keep time.Duration
-	// DropoutOf, if set, makes the recorder write only what it otherwise leaves out of that session: the fallback
-	// that fills a show's dropouts.
+	// DropoutOf, if set, is the session of a show. While a show's source drops out, viewers get
+	// fallback media, which the show's own recording omits. With DropoutOf, the recorder writes
+	// only that fallback media.
 	DropoutOf string
 	// Room reports whether there is enough free disk space. Recording pauses while it returns
 	// false. It is called up to eight times a second on the recorder's goroutine. If Room is nil,
@@ -24,11 +25,11 @@ type Config struct {
 	// Storage, if set, replaces the directory that is passed to Record. Recording pauses while it
 	// is unavailable.
 	Storage Storage
-	// Watch, if set, is called on the recorder's goroutine before it uses the disk, and its result
-	// afterwards.
+	// Watch, if set, is called on the recorder's goroutine before each use of the disk. The
+	// recorder calls done when that use has ended.
 	Watch func() (done func())
-	// CachesSamples reports whether a new run may write to the recording's sample cache. If it is
-	// nil, every run does.
+	// CachesSamples reports whether a new run (a set of files) may write to the recording's sample
+	// cache. If it is nil, every run does.
 	CachesSamples func() bool
 	// Languages, if set, supplies further renditions.
 	Languages Languages
@@ -66,7 +67,8 @@ func (c *Config) omits(s *media.Segment) bool {
 	if c.DropoutOf == "" {
 		return s.Unrecorded
 	}
-	return !s.Unrecorded || s.Init.Reason != media.ReasonFallback
+	fillsDropout := s.Unrecorded && s.Init.Reason == media.ReasonFallback
+	return !fillsDropout
 }
 
 // rewindRuns is the number of runs (sets of files) in a recording with Config.Keep. The recording

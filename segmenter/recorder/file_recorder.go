@@ -36,11 +36,13 @@ func NewFileRecorder(dir string, epoch media.Epoch, cfg Config) (*FileRecorder, 
 	if err := os.MkdirAll(dir, 0o750); err != nil {
 		return nil, fmt.Errorf("create recording directory: %w", err)
 	}
-	t := &FileRecorder{epoch: epoch, dir: dir, cfg: cfg}
+	fr := &FileRecorder{epoch: epoch, dir: dir, cfg: cfg}
 	liveConfig := live.DefaultConfig()
 	liveConfig.Bytes = maxFileSegmentBytes
-	t.stream = live.NewHub(liveConfig).Open(media.NewLiveID(), media.Position{Segment: 1})
-	return t, nil
+	// The writers read complete segments from a live.Stream, so collect the chunks in a private
+	// one.
+	fr.stream = live.NewHub(liveConfig).Open(media.NewLiveID(), media.Position{Segment: 1})
+	return fr, nil
 }
 
 // Live returns the stream ID to pass to cutter.New.

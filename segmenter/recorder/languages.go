@@ -20,7 +20,8 @@ type Languages interface {
 	Written(media.RenditionID, *media.Segment)
 }
 
-// pollLanguages records the languages as far as the main rendition has been recorded.
+// pollLanguages records the languages as far as the main rendition has been recorded. final is true
+// for the last poll of the recording.
 func (r *Recorder) pollLanguages(now time.Time, final bool) {
 	if r.cfg.Languages == nil {
 		return
@@ -35,6 +36,7 @@ func (r *Recorder) pollLanguages(now time.Time, final bool) {
 		r.cfg.Languages.Flush(end)
 	}
 	for _, w := range r.cfg.Languages.Windows() {
+		// Keep the first n segments, which are those before end.
 		n := len(w.Segments)
 		for n > 0 && w.Segments[n-1].Number >= end {
 			n--

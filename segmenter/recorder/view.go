@@ -25,8 +25,9 @@ func viewOf(stream *live.Stream) view {
 	return v
 }
 
-// view returns what there is to record. After Stop, that is what the stream held then: the next
-// broadcast may be running by the time that a hanging disk responds.
+// view returns what there is to record. After Stop, it returns the view that Stop saved. A hanging
+// disk can delay the recorder until the next broadcast is running, and that broadcast must not
+// enter this recording.
 func (r *Recorder) view() view {
 	// Read the stream before checking for Stop. In the other order, Stop could come in between, and
 	// the view could include media from after it.

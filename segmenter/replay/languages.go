@@ -90,13 +90,14 @@ func (l *Languages) release(stream *live.Stream, m *sharedMixer) {
 	}
 }
 
-// recorded returns the languages of a stream that are to be recorded.
+// recorded returns the languages that are to be recorded with the parent, which is the stream that
+// the interpreters translate.
 func (l *Languages) recorded(ctx context.Context, parent media.LiveID) ([]mixer.Language, error) {
 	chosen, err := l.opts.Store.Recorded(ctx, parent)
 	var all []mixer.Language
 	for _, c := range chosen {
-		stream, _ := l.opts.Find(c.Stream)
-		all = append(all, mixer.Language{Code: c.Code, Name: c.Name, Stream: stream})
+		interpreter, _ := l.opts.Find(c.Stream)
+		all = append(all, mixer.Language{Code: c.Code, Name: c.Name, Stream: interpreter})
 	}
 	return all, err
 }
@@ -107,7 +108,8 @@ func (l *Languages) Progress(parent media.LiveID, code string) languages.Progres
 	defer l.mu.Unlock()
 	var latest mixer.Status
 	for stream, m := range l.mixers {
-		// A mixer of the previous broadcast may still be finishing.
+		// The parent can have two mixers while that of its previous broadcast is finishing. Use the
+		// one that has written most recently.
 		if status := m.Status(code); stream.ID() == parent && !status.WrittenAt.Before(latest.WrittenAt) {
 			latest = status
 		}

@@ -19,7 +19,8 @@ type setting struct {
 	KeepAll bool  `json:"keepAll" narrow:"none" doc:"Pause recording when the disk is full, instead of deleting the oldest replays of a continuous broadcast."`
 }
 
-// Declaration declares which values of the setting are narrower.
+// Declaration declares the setting to the settings store. The tag narrow:"none" says that a field
+// publishes nothing, so no edit of it withdraws anything (see package narrow).
 var Declaration = streamconfig.Declare[setting](settingName)
 
 // Routes serves the setting that decides when a long recording rolls over into a replay.

@@ -9,7 +9,8 @@ import (
 	"shoal/internal/sys/sandbox"
 )
 
-// original supplies the parent's own audio as Opus. It runs ffmpeg only while that is needed.
+// original supplies the untranslated audio of the stream (the mixer's parent) as Opus. It runs
+// ffmpeg only while that audio needs converting.
 type original struct {
 	sandbox    *sandbox.Sandbox
 	conversion *conversion // may be nil
@@ -27,6 +28,7 @@ func (o *original) framesOf(ctx context.Context, w *live.Window, s *media.Segmen
 		o.stop()
 		return opusFrames(w, s.Init, from, to), true, nil
 	}
+	// A conversion cannot continue across a discontinuity in the stream.
 	if o.conversion != nil && !isSameRun(o.conversion.init, s.Init) {
 		o.stop()
 	}

@@ -17,22 +17,23 @@ var (
 	initSegment, _ = cmaf.Init([]media.Track{opusTrack}) // Opus can always be described
 )
 
-// track builds the segments of one language.
+// track builds the segments of one language. They follow the segments of the parent, the stream
+// that the interpreter translates. A run is the parent's media between two discontinuities.
 type track struct {
 	id          media.RenditionID
 	language    Language
 	since       time.Time // audio that arrived earlier was not to be recorded
 	interpreter source
 
-	init *media.Init // of the previous segment
+	init *media.Init // the language's own Init, as used by the previous segment
 	position
 }
 
 // position is where a track continues.
 type position struct {
-	parent *media.Init
-	number uint64 // of the segment that continues it
-	dts    int64  // in ticks of opusRate
+	parent *media.Init // identifies the parent's run
+	number uint64      // number of the next segment
+	dts    int64       // decode time of the next packet, in ticks of opusRate
 
 	interpreterCursor, originalCursor cursor
 }
@@ -55,6 +56,7 @@ func (p *position) fill(s *media.Segment, interpreter, original frames) (samples
 	p.number = s.Number + 1
 	for {
 		at := media.TicksToDuration(p.dts, opusRate)
+		// Stop if more than half of the next packet would lie beyond the segment.
 		if at+frameDuration/2 > s.Start+s.Duration {
 			return samples, interpreted
 		}
@@ -81,6 +83,7 @@ func (t *track) interpreterFrames(s *media.Segment, zero time.Time) frames {
 // lacksInterpreter reports whether any part of a segment needs the original audio.
 func (t *track) lacksInterpreter(s *media.Segment, zero time.Time) bool {
 	p := t.positionAt(s)
+	// This is a trial on a copy of the position, so the track does not advance.
 	samples, interpreted := p.fill(s, t.interpreterFrames(s, zero), nil)
 	return interpreted < len(samples)
 }
@@ -98,7 +101,8 @@ func (t *track) mix(s *media.Segment, zero time.Time, original frames) *media.Se
 		Unrecorded:    s.Unrecorded,
 	}
 	if s.Unrecorded {
-		mixed.Init = t.initFor(s.Init, false)
+		const isInterpreted = false // the segment gets no audio
+		mixed.Init = t.initFor(s.Init, isInterpreted)
 		return mixed
 	}
 	t.position = t.positionAt(s)
