@@ -33,6 +33,9 @@ location = %[5]s {
 // Deprecated: With these lines, the origin's videos stop while Shoal is down. Use OriginStatus.Lines.
 func (o Origin) Nginx(publicURL string) string {
 	extensions := strings.ReplaceAll(strings.Join(slices.Sorted(maps.Keys(proxyTypes)), "|"), ".", "")
+	// The template's arguments are: 1, the origin's path; 2, the maximum directory depth; 3, the
+	// file extensions; 4, the name of the hash list; 5, nginx's internal location; 6, the
+	// redirect's base URL.
 	return fmt.Sprintf(nginxLines, regexp.QuoteMeta(o.Path), maxDepth, extensions, regexp.QuoteMeta(hashesName),
 		"/.shoal-edge"+o.Path, publicURL+ProxyPrefix+o.host())
 }

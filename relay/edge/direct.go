@@ -38,6 +38,7 @@ func (p *Proxy) AnswerDirect(ctx context.Context, h *httpd.Head, r *httpd.RawRes
 	if gzipped {
 		body = e.gzipped
 	}
+	// e is the file's first block, and size is that of the whole file.
 	size := t.setHeaders(e, gzipped, set)
 	isWholeFile := size == int64(len(body))
 	if !isWholeFile || !p.charge(t.budgetBitRate, size) {

@@ -5,14 +5,17 @@ import (
 	"time"
 )
 
+// An origin is a remote server whose videos this instance caches. Before its nginx redirects a viewer
+// here, it requests a health check. If the check fails, the origin serves the viewer itself.
+
 const (
 	// checkName, followed by a file extension, names the health check in each origin's directory. No
 	// file that is served has such a name.
 	checkName = ".up"
 	// checkedQuery marks a request that an origin redirected after a health check.
 	checkedQuery = "shoal=checked"
-	// checkedWaitTimeout limits how long such a request waits before it is sent back, so that the
-	// player can still get the segment before its buffer runs out.
+	// checkedWaitTimeout limits how long such a request waits before it is redirected back to the
+	// origin, so that the player can still get the segment before its buffer runs out.
 	checkedWaitTimeout = 4 * time.Second
 	// originBackoff is how long the check fails after the origin could not be reached.
 	originBackoff = 4 * time.Second
@@ -27,7 +30,7 @@ func (p *Proxy) serveCheck(w http.ResponseWriter, r *http.Request, dir, extensio
 	// The check is not about a particular file, so resolve a made-up name with that extension.
 	t, f := p.resolve(r.Context(), dir+"file"+extension)
 	if f == nil {
-		t.checked.Store(true)
+		t.checked.Store(true) // this origin uses the health check
 	}
 	w.Header().Set("Cache-Control", "no-store")
 	var refusal string

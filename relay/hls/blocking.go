@@ -5,8 +5,8 @@ import (
 	"time"
 )
 
-// awaitAnswer blocks until the target can be answered or the wait times out, and returns the
-// response.
+// awaitAnswer blocks until the target (the requested playlist or file) can be answered or the wait
+// times out, and returns the response. The channel is closed when the stream next changes.
 func (s *Server) awaitAnswer(ctx context.Context, t *target, query string, state *streamState, changed <-chan struct{}) Answer {
 	if !s.acquireSlot(state) {
 		return tooManyBlocked.answer(t.kind)
@@ -39,11 +39,11 @@ func (s *Server) awaitAnswer(ctx context.Context, t *target, query string, state
 				return refused.answer(t.kind)
 			}
 		}
-		var a Answer
-		a, _, changed = s.resolve(t)
+		var answer Answer
+		answer, _, changed = s.resolve(t)
 		if changed == nil { // there is nothing more to wait for
-			// fetchFromNode returns a unchanged unless the file's bytes are on another node.
-			return s.fetchFromNode(ctx, t, a)
+			// fetchFromNode returns the answer as it is, unless the file's bytes are on another node.
+			return s.fetchFromNode(ctx, t, answer)
 		}
 	}
 }

@@ -23,10 +23,11 @@ func icyMetadata(title string) string {
 // interleaver inserts metadata into one listener's audio.
 type interleaver struct {
 	offset int    // audio bytes since the last metadata block
-	title  string // the last title sent
+	title  string // the last title sent, encoded by icyMetadata as block.title is
 }
 
-// append adds a block to out without copying its audio.
+// append adds a block of audio to out without copying it, and inserts a metadata block after every
+// metadataInterval bytes.
 func (i *interleaver) append(out net.Buffers, b *block) net.Buffers {
 	data := b.data
 	for i.offset+len(data) >= metadataInterval {

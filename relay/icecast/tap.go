@@ -39,7 +39,8 @@ func (t *Tap) Next(ctx context.Context) (audio []byte, _ error) {
 	for {
 		blocks, changed, err := t.feed.ring.read(t.position)
 		t.position += uint64(len(blocks))
-		// Use a temporary listener to leave out the blocks that no listener may receive any more.
+		// appendBlocks leaves out audio from an earlier broadcast or a withdrawn replay. It is a
+		// method of listener, so use a temporary one.
 		l := listener{server: t.feed.server, request: relay.Request{Stream: t.feed.stream}}
 		for _, data := range l.appendBlocks(nil, blocks) {
 			audio = append(audio, data...)

@@ -47,7 +47,9 @@ func (rs Recordings) Live(uuid string) (vod.Live, bool) {
 	if status.PlaysPrevious() {
 		return vod.Live{}, false
 	}
-	// The ingest node does the recording, and it may be another node.
+	// The ingest node does the recording. For another node's stream, go by whether it is meant to
+	// be recorded (Record), and not only by whether a recording is known to be running
+	// (Recording.On).
 	isRemote := ok && status.Node != "" && status.Node != rs.Self
 	isRecorded := status.Recording.On || isRemote && status.Record
 	if !ok || !isRecorded {
@@ -67,7 +69,7 @@ func (rs Recordings) Live(uuid string) (vod.Live, bool) {
 
 // Open implements vod.Library.
 func (rs Recordings) Open(session string) (*recording.Recording, error) {
-	rs.Replicas.Played(session)
+	rs.Replicas.Played(session) // requests a background verification of the local files
 	r, err := rs.Replicas.OpenTrimmed(session)
 	switch {
 	case errors.Is(err, blob.ErrNotFound):

@@ -15,10 +15,15 @@ func (sw *swarm) push(parts []wire.Part) {
 	for i, part := range parts {
 		var message []byte
 		for _, c := range sw.clients {
+			// Parts take turns among the distribution trees by sequence number. A peer's request
+			// (c.push) names the trees whose parts it wants, and the sequence number at which the
+			// request expires.
 			if !c.push.Trees[part.Seq%wire.Trees] || part.Seq >= c.push.Until {
 				continue
 			}
 			if message == nil {
+				// Encode the part once for all peers. feed.announced has the media, in the order of
+				// parts.
 				message = encodePart(part.Seq, sw.feed.announced[i])
 			}
 			c.send(message)

@@ -20,7 +20,7 @@ const (
 	minHeadroom = 2
 )
 
-// LinkReporter is a Conn with Reno congestion control. Its packet counts are totals.
+// LinkReporter is a Conn over QUIC, whose congestion control is Reno. Its packet counts are totals.
 type LinkReporter interface {
 	LinkStats() (roundTrip time.Duration, sent, lost uint64)
 }
@@ -36,10 +36,11 @@ type linkMonitor struct {
 // the stream at the measured round-trip time and loss rate. sent and lost are packet totals.
 func (m *linkMonitor) keepsUp(now time.Time, roundTrip time.Duration, sent, lost uint64) bool {
 	elapsed := now.Sub(m.sampledAt).Seconds()
+	// The recent counts fade exponentially with the elapsed time, and then gain the new sample.
 	weight := math.Exp(-elapsed / linkMemory.Seconds())
 	m.seconds = weight*m.seconds + elapsed
 	m.sent = weight*m.sent + float64(sent-m.totalSent)
-	m.lost = weight*m.lost + float64(lost) - float64(m.totalLost) // a late packet lowers the total
+	m.lost = weight*m.lost + float64(lost) - float64(m.totalLost) // the total drops if a "lost" packet arrives
 	m.sampledAt, m.totalSent, m.totalLost = now, sent, lost
 	if roundTrip > maxRoundTrip {
 		return false
@@ -48,8 +49,8 @@ func (m *linkMonitor) keepsUp(now time.Time, roundTrip time.Duration, sent, lost
 		return true
 	}
 	// At loss rate p, Reno's window averages sqrt(1.5/p) packets.
-	packetRate := math.Sqrt(1.5*m.sent/m.lost) / roundTrip.Seconds()
-	return packetRate >= minHeadroom*m.sent/m.seconds
+	possibleRate := math.Sqrt(1.5*m.sent/m.lost) / roundTrip.Seconds()
+	return possibleRate >= minHeadroom*m.sent/m.seconds
 }
 
 // checkLink advises the player, once, to move to WebSocket if its link is too slow for QUIC. The

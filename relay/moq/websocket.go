@@ -45,6 +45,8 @@ func (s *Server) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 			}
 			limitBuffer(ws.NetConn())
 			conn := qmux.Serve(ws)
+			// This client wants media before it sends anything, so do not wait for its flow-control
+			// limits.
 			if r.URL.Query().Has(preloadKey) {
 				conn.AssumeCredit(preloadCredit)
 			}

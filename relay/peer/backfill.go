@@ -10,9 +10,9 @@ import (
 
 // A relayed stream may list parts whose bytes this node has not received. Such parts are "absent".
 
-// backfill fetches the missing media of a stream of which this node keeps a complete copy as its
-// standby (see Relay.Hold), newest first. It fetches one segment at a time so as not to delay
-// viewers' requests.
+// backfill fetches a stream's absent parts, newest first. It does so only while this node is the
+// stream's standby and must keep a complete copy (see Relay.Hold). It fetches one segment at a time
+// so as not to delay viewers' requests.
 func (f *followedStream) backfill(ctx context.Context) {
 	for range retry.Every(ctx, sourceCheckInterval) {
 		s, ok := f.relay.Hub.Stream(f.id)
@@ -20,6 +20,8 @@ func (f *followedStream) backfill(ctx context.Context) {
 			continue
 		}
 		for _, id := range s.Renditions() {
+			// Skip a rendition whose video is being withheld because a link to this node is too
+			// slow.
 			if req := newestMissing(f.id, s.Window(id)); req != nil && !s.Withheld(id) {
 				f.relay.load(ctx, req)
 				break

@@ -9,6 +9,9 @@ import (
 	"shoal/internal/media"
 )
 
+// A follower may get its chunks from another relay, its parent, and forward them to its own
+// children. This node then sends that follower only the digest of each chunk, for verification.
+
 const (
 	// digestInterval is how long digests may wait to share a packet. The digest of a part's last
 	// chunk is sent at once, so the follower's viewers see no extra latency.
@@ -64,6 +67,7 @@ func (snd *sender) requestDigests(body []byte) bool {
 
 // sendDigest sends a chunk's digest instead of the chunk, which the follower gets from its parent.
 func (snd *sender) sendDigest(c *media.Chunk) error {
+	// With urgent set, the next call of flush sends the digest at once.
 	snd.urgent = snd.urgent || c.EndsPart || snd.promptDigests.Load() && len(c.Data) >= minPromptChunkSize
 	sum := snd.relay.digests.get(c)
 	return snd.w.frame(digestFrame, nil, sum[:])

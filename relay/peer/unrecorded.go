@@ -11,19 +11,20 @@ import (
 	"shoal/internal/media"
 )
 
-// This file carries the Unrecorded flag of chunks and segments. Releases up to 0.4.0 reject unknown
-// chunk flags and snapshot fields, but ignore the body of a heartbeat. The flag therefore travels in
-// a heartbeat ahead of its media. Chunk frames and their digests are the same for every follower.
+// This file sends the Unrecorded flag, which marks media that must not be recorded, to followers.
+// Releases up to 0.4.0 reject unknown chunk flags and snapshot fields, but ignore the body of a
+// heartbeat. The flag therefore travels in a heartbeat ahead of its media. This also keeps chunk
+// frames and their digests the same for followers of every release.
 
-// unrecordedMark starts the body of a heartbeat frame that holds an unrecordedList. Like
-// alternatesMark, it is not a valid varint.
+// unrecordedMark starts the body of a heartbeat frame that holds an unrecordedList. The mark is not
+// a valid varint, so it cannot be mistaken for a body that lists segment groups (see groups.go).
 var unrecordedMark = bytes.Repeat([]byte{0xfe}, 11)
 
 // unrecordedList names the unrecorded segments. It applies to the following frames of its
 // connection, until the next list.
 type unrecordedList struct {
 	segments []uint64
-	age      time.Duration // see live.Snapshot.UnrecordedAge
+	age      time.Duration // time since the latest unrecorded chunk; set only for a snapshot
 }
 
 func (l unrecordedList) append(b []byte) []byte {

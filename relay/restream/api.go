@@ -99,6 +99,8 @@ func (r routes) Operations() []api.Operation {
 	}, r.takeOver))
 }
 
+// takeOver makes this ingest node send a stream's restreams, of both settings, in place of the
+// unreachable public server that normally sends them.
 func (r routes) takeOver(c *api.Call, _, _ *api.None) (api.None, error) {
 	if err := c.CheckConfigure(); err != nil {
 		return api.None{}, err

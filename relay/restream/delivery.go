@@ -21,9 +21,9 @@ var promise = &jobs.Promise{
 	Delivers: true,
 }
 
-// delivery tells a job how far its target is behind. A write succeeds for as long as the socket has
-// room, which at a radio's bit rate can be minutes after the target has stopped reading. So it counts
-// only the bytes that the target has acknowledged.
+// delivery tells a job how far its target is behind. It counts only the bytes that the target has
+// acknowledged, because a successful write proves little. Writes succeed while the socket has room,
+// which at a radio's bit rate can be minutes after the target has stopped reading.
 type delivery struct {
 	job *jobs.Job
 
@@ -33,7 +33,7 @@ type delivery struct {
 	sockets []syscall.RawConn
 
 	written int64
-	marks   []mark // those that the target has not reached, oldest first
+	marks   []mark // the marks whose bytes are not all acknowledged, oldest first
 	checked time.Time
 }
 

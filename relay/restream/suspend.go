@@ -22,8 +22,9 @@ func Suspend(ctx context.Context, settings *streamconfig.Store, stream media.Liv
 	})
 }
 
-// attribute makes a user the author of the targets that are new, lead somewhere else than before, or
-// were enabled after a suspension.
+// attribute records the user as the author of each target that is new, or whose URL or key has
+// changed. It does the same for a suspended target that the user has unpaused. The new Authorship
+// also ends the target's suspension.
 func (s *Setting) attribute(old *Setting, user int64) {
 	for i, t := range s.Targets {
 		isUnchanged := slices.ContainsFunc(old.Targets, func(o Target) bool {

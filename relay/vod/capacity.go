@@ -42,6 +42,8 @@ func (s *Server) admitNewViewer(r *http.Request, res *resource) error {
 	viewer := relay.Newcomer{Video: media.LiveID(res.uuid), From: from.Addr(), Sender: httpd.SenderOf(r)}
 	ranges := r.Header.Get("Range")
 	switch fromStart := ranges == "" || strings.HasPrefix(ranges, "bytes=0-"); {
+	// A replay's playback starts with its multivariant playlist, and a download with its first
+	// byte.
 	case res.kind == masterKind, res.kind == downloadKind && fromStart:
 		viewer.BitRate = s.BitRate(res.uuid)
 		return s.capacity.AdmitNewcomer(r.URL.RawQuery, viewer)
@@ -77,9 +79,11 @@ func downloadContext(r *http.Request) context.Context {
 // PaceDownloads sets the pacer of downloads. It must be called before the server is used.
 func (s *Server) PaceDownloads(p DownloadPacer) { s.pacer = p }
 
-// isPaced reports whether a request is a download that this node must pace. Players request a
-// replay's media file by range, whereas mirrors fetch all of it.
+// isPaced reports whether a request is a download that this node must pace.
 func (s *Server) isPaced(r *http.Request, res *resource) bool {
-	isDownload := res.kind == downloadKind && res.language == "" || res.kind == fileKind && r.Header.Get("Range") == ""
+	// A file with only one language is not paced, because Shoal's player loads it during playback.
+	isVideoDownload := res.kind == downloadKind && res.language == ""
+	// Players request a replay's media file by range, whereas mirrors fetch all of it.
+	isDownload := isVideoDownload || res.kind == fileKind && r.Header.Get("Range") == ""
 	return isDownload && s.pacer != nil && !forward.IsForwarded(r)
 }

@@ -10,9 +10,9 @@ import (
 	"shoal/internal/media/captions"
 )
 
-// The playlist of a video's captions is named like a rendition's, with the language in the query.
-// Mirrors leave a URI with a query to the origin, so captions do not count against their limit on
-// playlists.
+// The playlist of a video's captions is named like a rendition's, with the language in the query. A
+// mirror (another instance that caches the video) caches only a limited number of playlists. It
+// does not cache a URI with a query, so captions do not count against that limit.
 const (
 	captionsRendition media.RenditionID = "captions"
 	languageKey       string            = "language"

@@ -41,7 +41,8 @@ type Export struct {
 	UUID   string
 	Height int    // in pixels, or 0 for audio only
 	Token  string // a media token, unless the video is public
-	// Languages adds the recorded languages, which a later deletion cannot take back.
+	// Languages adds the interpreters' recorded audio tracks. Deleting a language later does not
+	// remove it from a file that has been exported.
 	Languages bool
 }
 

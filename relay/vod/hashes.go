@@ -21,6 +21,7 @@ func (s *Server) serveHashes(ex *exchange, res *resource) error {
 	if err != nil {
 		return err
 	}
+	// Hash the bytes that players receive, in which a trimmed recording's timestamps start at 0.
 	if recs, err = retimed(recs...); err != nil {
 		return err
 	}
@@ -52,8 +53,8 @@ func (s *Server) serveHashes(ex *exchange, res *resource) error {
 	return nil
 }
 
-// writeHashes writes the JSON body for serveHashes. Like the playlist, it omits runs whose index
-// cannot be read.
+// writeHashes writes the JSON body for serveHashes. Like the playlist, it omits the interpreters'
+// languages, and any recording file whose index cannot be read.
 func (s *Server) writeHashes(ex *exchange, uuid string, recs []*sessionRecording) error {
 	list := hashListWriter{out: bufio.NewWriterSize(ex.w, sendBufferSize), uuid: uuid, tsSuffix: ex.tsSuffix()}
 	_ = list.out.WriteByte('{') // Flush reports any error
@@ -90,7 +91,8 @@ type hashListWriter struct {
 	entryEnd    string // the text that must be written before the next file's entry
 }
 
-// add writes the hash of a merged segment, which is either an MPEG-TS file or a byte range of a file.
+// add writes the hash of one segment of the playlist, for which m holds the recorded segments. The
+// segment is either an MPEG-TS file, "FILE":"HASH", or a byte range, "FILE":{"FROM-TO":"HASH",...}.
 func (w *hashListWriter) add(rec *sessionRecording, m recording.Merged, sum []byte) error {
 	isTS := m[0].Run.UsesTS()
 	file, offset := locate(w.uuid, rec, m, isTS)

@@ -33,7 +33,8 @@ func (res *resource) parseLanguage(file string) bool {
 	return true
 }
 
-// addLanguages adds the languages to a file that a user saves.
+// addLanguages adds all recorded languages, as audio tracks, to a file that a user saves. It leaves
+// a file that was requested for one language unchanged.
 func addLanguages(ex *exchange, res *resource, rec *sessionRecording, mp4 *recording.MP4) (*recording.MP4, error) {
 	isSaved := res.download || ex.r.URL.Query().Has(languagesKey)
 	if !isSaved || res.language != "" {

@@ -12,8 +12,9 @@ import (
 // maxRewindPause is how long a viewer who has rewound may pause once the broadcast has ended.
 const maxRewindPause = 10 * time.Minute
 
-// retainingHub keeps an ended stream after the hub has dropped it, for as long as viewers who have
-// rewound are still reading its recording. The gate applies to it as it does to any ended stream.
+// retainingHub wraps the hub, the registry of live streams. It keeps an ended stream after the hub
+// has dropped it, for as long as viewers who have rewound are still reading its recording. It
+// checks no access: the server's gate does that, as for any ended stream.
 type retainingHub struct {
 	relay.Lives
 
@@ -74,7 +75,8 @@ func (h *retainingHub) streamOf(session string) *live.Stream {
 	return nil
 }
 
-// Rewinding reports whether viewers who have rewound a broadcast may still need its recording.
+// Rewinding reports whether viewers who have rewound a broadcast may still need its recording. That
+// is the case while the session's stream is retained and the gate does not withhold all of it.
 func (s *Server) Rewinding(session string) bool {
 	stream := s.hub.streamOf(session)
 	return stream != nil && relay.AdmittedWindow(s.gate, stream, media.Main) != nil

@@ -30,8 +30,8 @@ func webVideoName(uuid string, height int) string {
 	return uuid + "-" + decimal(int64(height)) + webVideoSuffix
 }
 
-// parseWebVideo parses a file name of the form UUID-HEIGHT.mp4, UUID-audio.m4a, UUID-audio.mp3 or
-// that of a LanguagePath.
+// parseWebVideo parses a file name of the form UUID-HEIGHT.mp4, UUID-audio.m4a (episodeFile),
+// UUID-audio.mp3 (mp3File) or that of a LanguagePath. It reports whether the name is valid.
 func (res *resource) parseWebVideo(file string) bool {
 	if len(file) < uuidLength || !res.parseUUID(file[:uuidLength]) {
 		return false
@@ -78,7 +78,8 @@ func (r *keepAliveReader) Read(p []byte) (int, error) {
 	return r.Reader.Read(p)
 }
 
-// prepare works on the index for at most r.delay.
+// prepare works on the index for at most r.delay. Running out of that time is not an error, but the
+// end of r.ctx is.
 func (r *keepAliveReader) prepare() (isReady bool, err error) {
 	ctx, cancel := context.WithTimeout(r.ctx, r.delay)
 	defer cancel()

@@ -31,7 +31,9 @@ func (r *Relay) hasCaptions(id media.LiveID) bool {
 	return len(s.Captions) > 0
 }
 
-// declareCaptions updates the language that the streams' playlists give for CEA-608 captions.
+// declareCaptions updates the language that the streams' playlists give for CEA-608 captions. It
+// uses only the IDs in streams, and takes each language from the primary node's current list. A
+// stream that is no longer in that list gets no language.
 func (r *Relay) declareCaptions(streams []link.Stream) {
 	for _, s := range streams {
 		current, _ := r.stream(s.ID)

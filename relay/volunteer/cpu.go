@@ -31,7 +31,9 @@ func (r *Relay) measureLoad(ctx context.Context) {
 	}
 }
 
-// cpuSlots returns how many slots the CPU allows in a swarm that uses the given number now.
+// cpuSlots returns how many slots the CPU allows in a swarm (the viewers who share a rendition),
+// given the number in use. The stream is split among wire.Trees distribution trees, and a slot
+// feeds one viewer in one tree. load is in percent of all cores.
 func cpuSlots(used, load, cores int) int {
 	switch {
 	case load >= overload:
@@ -39,7 +41,7 @@ func cpuSlots(used, load, cores int) int {
 	case load >= fullLoad:
 		return used
 	}
-	// Add fewer viewers as the load nears fullLoad, but at least one. A viewer takes a slot in each tree.
+	// Add fewer viewers as the load nears fullLoad, but at least one.
 	viewers := max(rampViewers*cores*(fullLoad-load)/fullLoad, 1)
 	return used + min(viewers*wire.Trees, wire.MaxRelaySlots)
 }

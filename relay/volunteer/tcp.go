@@ -50,10 +50,11 @@ func dialTCP(ctx context.Context, config *tls.Config, alpn, node string, urls []
 	return link.Conn{TCP: conn}, nil
 }
 
-// maintainMedia keeps a TCP connection for media open beside the QUIC connection to a node.
+// maintainMedia keeps a TCP connection for media open beside the QUIC connection to a node, until
+// the QUIC connection ends. known lists the cluster's nodes, and supplies the addresses of n.
 func (r *Relay) maintainMedia(n *node, config *tls.Config, known []link.Peer) {
-	self := slices.DeleteFunc(slices.Clone(known), func(p link.Peer) bool { return p.ID != n.id })
-	urls, ctx := r.opts.WebURLs(r.allAddresses(self)), n.conn.Context()
+	entriesOfNode := slices.DeleteFunc(slices.Clone(known), func(p link.Peer) bool { return p.ID != n.id })
+	urls, ctx := r.opts.WebURLs(r.allAddresses(entriesOfNode)), n.conn.Context()
 	for backoff := (retry.Backoff{Min: minRetryDelay, Max: otherNodesDelay}); len(urls) > 0 && ctx.Err() == nil; _ = backoff.Wait(ctx) {
 		conn, err := dialTCP(ctx, config, link.MediaALPN, n.id, urls)
 		if err != nil {
@@ -84,7 +85,8 @@ func (n *node) openMedia(ctx context.Context) (net.Conn, error) {
 	return sharedStream{Conn: stream, node: n}, nil
 }
 
-// sharedStream is a stream for media on a node's first connection.
+// sharedStream is a stream for media on the node's main connection (node.conn), which it shares
+// with the control messages. It is used while there is no TCP connection for media.
 type sharedStream struct {
 	net.Conn
 	node *node

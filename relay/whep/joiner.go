@@ -30,7 +30,8 @@ const (
 )
 
 // joiner joins consecutive Opus packets of one frame each into one packet (RFC 6716, section
-// 3.2.5). The audio does not change. The zero value is empty.
+// 3.2.5). The audio does not change. The zero value is empty. In this file's comments, a frame is
+// an Opus frame. The type frame holds a whole packet, in payloads[0].
 type joiner struct {
 	packets [][]byte
 	pts     time.Duration // of the first packet

@@ -137,7 +137,9 @@ func (t *transcoder) stop() {
 func wrapADTS(c media.Codec, sample []byte) ([]byte, error) {
 	entry, ok := c.SampleEntry().(*codecs.MPEG4Audio)
 	if !ok || entry.Config.FrameLengthFlag {
-		return nil, Codec // not AAC, or frames of 960 samples, which ADTS cannot describe
+		// The audio is not AAC, or has frames of 960 samples, which ADTS cannot describe. The error
+		// Codec is the Reason for an unsupported codec.
+		return nil, Codec
 	}
 	return mpeg4audio.ADTSPackets{{
 		Type: mpeg4audio.ObjectTypeAACLC, SampleRate: entry.Config.SampleRate, ChannelConfig: entry.Config.ChannelConfig, AU: sample,

@@ -25,7 +25,8 @@ type RelayOptions struct {
 	Slots func() int
 	// Admit, if set, further limits the slots in each report, given the number in use.
 	Admit func(used int) int
-	// LinkAPI, if set, is called for each link and replaces WebRTC.
+	// LinkAPI, if set, is called for each link to another peer. Its result is used instead of the
+	// WebRTC field.
 	LinkAPI func() *webrtc.API
 	// Candidates, if set, returns the external addresses of the relay's port, given the URI of the
 	// node's STUN server. A link then opens no socket of its own to ask that server.

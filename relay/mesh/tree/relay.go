@@ -11,7 +11,8 @@ func (p *Planner) SetRelay(id wire.PeerID) {
 }
 
 // CopiesFromNode returns how many copies of the stream the node sends to viewers who could have a
-// parent.
+// parent. The node feeds each root, which is a peer without a parent in one of the trees. Relays
+// are not counted, and neither are isolated viewers, who have lost too many parents to get another.
 func (p *Planner) CopiesFromNode() int {
 	roots := 0
 	for _, m := range p.members {

@@ -130,6 +130,7 @@ func (p *Pool) Status(ctx context.Context) (Status, error) {
 // received bytes over all connections.
 func (r *RelayStatus) merge(view RelayStatus) {
 	r.Problem = cmp.Or(r.Problem, view.Problem)
+	// Order the two connections. Afterwards, nearest is nil only if other is nil too.
 	nearest, other := r.Connection, view.Connection
 	if nearest == nil || other != nil && other.RTT < nearest.RTT {
 		nearest, other = other, nearest

@@ -36,7 +36,7 @@ func (s *session) serveMedia(conn link.Conn) {
 	var tasks sync.WaitGroup
 	defer tasks.Wait()
 	tasks.Go(func() { s.acceptRequests(conn, &tasks) })
-	var counted uint64
+	var counted uint64 // bytes of this connection that are already in s.mediaBytes
 	for range retry.Every(conn.Context(), link.ReportInterval) {
 		// A relay that dials several URLs briefly has several connections. A connection therefore
 		// replaces the previous one only after it has lasted for a report interval.
@@ -51,7 +51,8 @@ func (s *session) serveMedia(conn link.Conn) {
 	}
 }
 
-// sentBytes returns the bytes sent to the relay over both carriers.
+// sentBytes returns the bytes sent to the relay on the session's own connection and on its
+// connections for media.
 func (s *session) sentBytes() uint64 { return s.conn.ConnectionStats().BytesSent + s.mediaBytes.Load() }
 
 // switchTimeout is how long a relay may need to move its streams to TCP.
@@ -68,7 +69,8 @@ var _ carrier.Switcher = mediaStream{}
 
 func (m mediaStream) Read(p []byte) (int, error) { return m.reader.Read(p) }
 
-// Switching tells package peer that the relay is moving to TCP.
+// Switching tells package peer that the relay is moving its media to TCP. The node asks the relay
+// to do so when it detects packet loss on QUIC, which it records in lossySince.
 func (m mediaStream) Switching() bool {
 	since := m.session.lossySince.Load()
 	return since != nil && time.Since(*since) < switchTimeout

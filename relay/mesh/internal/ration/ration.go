@@ -1,9 +1,10 @@
 // Package ration limits the parts that a node sends to a swarm of viewers when the node's line (its
 // uplink) is too slow for all requests. It has no I/O or clock.
 //
-// Without a limit, an overload feeds itself: the roots' parts arrive late, their subtrees fetch
-// from the node too, and nobody plays. A Queue serves first the peers who feed the most viewers, so
-// a shortage affects only the newest viewers who feed nobody.
+// Without a limit, an overload feeds itself. Parts arrive late at the roots, the peers whom the
+// node feeds directly. The peers below them then fetch from the node too, and nobody plays. A Queue
+// serves first the peers who feed the most viewers, so a shortage affects only the newest viewers
+// who feed nobody.
 package ration
 
 import (
@@ -73,10 +74,10 @@ func (q *Queue) Take(now time.Duration, rate int64) (served []Request, next time
 	return served, q.dueAt(q.waiting[0])
 }
 
-// dueAt returns when a request may be served. That is normally when the line is free, but the first
-// copy of a part waits at most burstTime after the previous send. At a low rate, one repair (a part
-// for a peer that has missed it) takes nearly as long as a part of audio plays. A root that waited
-// for the repair would make its whole tree ask for repairs.
+// dueAt returns when a request may be served. That is normally when the line is free. The first
+// copy of a part (see isFirstCopy), however, waits at most burstTime after the previous send. At a
+// low rate, it could otherwise be late because of a single repair, a part for a peer that has
+// missed it. All the peers who depend on the first copy would then ask for repairs too.
 func (q *Queue) dueAt(r Request) time.Duration {
 	if q.isFirstCopy(r) {
 		return min(q.freeAt, q.sentAt+burstTime)
