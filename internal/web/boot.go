@@ -23,7 +23,7 @@ func mayPreload(status json.RawMessage) bool {
 		LatencyMode int
 		FromVenue   bool
 		Full        bool
-		Line        string // set while the node's uplink is so busy that viewers share, or are asked to
+		Line        string // set while the node's uplink is so busy that it wants viewers to use P2P
 		Node        string // in a cluster, the player may be sent to another node
 		CDN         string
 		Mesh        *struct{}

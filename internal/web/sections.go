@@ -7,7 +7,8 @@ import (
 	"shoal/internal/event/collections"
 )
 
-// sectionsFor returns the same for all visitors, so that they share one cached page.
+// sectionsFor returns which of the header's links (program and archive) to show. The result is the
+// same for all visitors, so that they share one cached page.
 func (h *Handler) sectionsFor(r *http.Request) collections.Sections {
 	if h.opts.Listings == nil {
 		return collections.Sections{}
@@ -19,7 +20,8 @@ func (h *Handler) sectionsFor(r *http.Request) collections.Sections {
 	return sections
 }
 
-// revealSections shows the header's links. No script does that, so they cost no request and move nothing.
+// revealSections shows the header's links by removing their "hidden" attribute from the HTML. A
+// script would need a request for that, and would shift the page's layout.
 func revealSections(page []byte, s collections.Sections) []byte {
 	for _, element := range []struct {
 		start   string

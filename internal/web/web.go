@@ -126,6 +126,7 @@ func New(o Options) (*Handler, error) {
 	}
 	h.mux.HandleFunc("GET "+PlaylistEmbedPattern, h.playlistPage("embed"))
 	h.mux.HandleFunc("GET /w/p/{ref}", h.playlistPage("playlist"))
+	// These pages may use the camera and microphone.
 	for _, page := range []string{"interpret", "present"} {
 		h.mux.HandleFunc("GET /"+page, func(w http.ResponseWriter, r *http.Request) {
 			allowCapture(w.Header())

@@ -15,9 +15,9 @@ type playlist struct {
 	canBlock              bool
 	lowLatency            bool // it has a low-latency tag
 	sequence              uint64
-	discontinuities       uint64 // EXT-X-DISCONTINUITY-SEQUENCE
-	hasSequence, hasDisc  bool
-	skipped               int
+	discontinuities       uint64    // EXT-X-DISCONTINUITY-SEQUENCE
+	hasSequence, hasDisc  bool      // the tags for sequence and discontinuities are present
+	skipped               int       // segments that a delta update omits (EXT-X-SKIP)
 	segments              []segment // the last may be incomplete
 	hint                  string
 	reports               []report
@@ -30,7 +30,7 @@ type playlist struct {
 type segment struct {
 	number        uint64
 	discontinuity bool
-	discSeq       uint64
+	discSeq       uint64 // discontinuity sequence number
 	init          string
 	date          time.Time
 	gap           bool
@@ -88,7 +88,7 @@ func (p *playlist) find(number uint64) *segment {
 	return &p.segments[number-p.segments[0].number]
 }
 
-// merge applies a delta update to the previous playlist (the draft, section 6.3.7).
+// merge applies a delta update to the previous playlist (draft-pantos-hls-rfc8216bis, section 6.3.7).
 func merge(old, delta *playlist) (*playlist, error) {
 	whole := *delta
 	whole.skipped = 0

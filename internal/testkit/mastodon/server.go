@@ -164,8 +164,9 @@ func (s *Server) Fetch(url string) (Object, error) {
 // NewID returns an ID on this server.
 func (s *Server) NewID() string { return s.User + "/objects/" + rand.Text() }
 
-// Send delivers an activity to an inbox, and fails the test unless it is accepted. It adds an ID. The
-// signature is that of RFC 9421, which Mastodon uses after a refusal (request.rb).
+// Send delivers an activity to an inbox, and fails the test unless it is accepted. It adds an ID.
+// It signs the request as in RFC 9421, which Mastodon does after an inbox has refused its usual
+// signature (request.rb).
 func (s *Server) Send(inbox string, activity Object) {
 	s.tb.Helper()
 	activity["@context"], activity["id"] = "https://www.w3.org/ns/activitystreams", s.NewID()

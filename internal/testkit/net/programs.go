@@ -35,8 +35,9 @@ func (h *Host) StartDaemon(tb testing.TB, cmd *exec.Cmd) (stop func()) {
 	return stop
 }
 
-// DoWithResolver is like Do, and programs that f starts see an /etc/resolv.conf with only the given
-// server. The thread lasts until the test ends, because such programs may be killed with it.
+// DoWithResolver runs f in the host's network namespace, as Do does. Programs that f starts see an
+// /etc/resolv.conf with only the given server. f runs on a thread of its own, which lasts until the
+// test ends, because those programs may be killed when that thread exits.
 func (h *Host) DoWithResolver(tb testing.TB, server string, f func()) {
 	tb.Helper()
 	conf := filepath.Join(tb.TempDir(), "resolv.conf")

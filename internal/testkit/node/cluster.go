@@ -47,7 +47,8 @@ func (n *Node) Join(ctx context.Context, other *Node, role string) {
 	n.awaitRestart(began)
 }
 
-// Pair is like Join, but the member dials this node with a pairing code.
+// Pair makes this node join the cluster of member. Unlike in Join, the member opens the connection,
+// with a pairing code from this node.
 func (n *Node) Pair(ctx context.Context, member *Node) {
 	n.tb.Helper()
 	code, err := n.Shoal(ctx, "cluster", "pair")
@@ -59,8 +60,8 @@ func (n *Node) Pair(ctx context.Context, member *Node) {
 	member.AwaitVoter(ctx)
 }
 
-// AwaitVoter waits until the cluster has quorum and the node that was chosen to vote is its only
-// voter. If no voter was chosen, it waits only for the node to respond.
+// AwaitVoter waits until the cluster has quorum and its only voter is the node that was chosen for
+// that (control.Status.ChosenVoter). If none was chosen, it waits only for n to respond.
 func (n *Node) AwaitVoter(ctx context.Context) {
 	n.tb.Helper()
 	if err := assert.Await(ctx, "the vote has moved", func() error {

@@ -11,10 +11,12 @@ type jobs int
 const (
 	jobsDone jobs = iota
 	jobsWaiting
-	jobsDoomed // their input has been moved
+	jobsDoomed // they will fail, because their input file has been moved
 )
 
-// transcode starts the work on a video's new file.
+// transcode sets the state of a video that has a new file. Normally, the video is published at
+// once. On a Busy server, it stays in Transcoding. On an Overloaded server, it is published while
+// its jobs wait.
 func (s *Server) transcode(v *Video) {
 	v.State, v.jobs = Published, jobsDone
 	if s.state.Busy {
@@ -24,7 +26,8 @@ func (s *Server) transcode(v *Video) {
 	}
 }
 
-// moveFile breaks a running transcoding at once, and the waiting jobs when they start.
+// moveFile simulates the move of a video's file after a change of privacy. A running transcoding
+// fails at once. Waiting jobs fail later, in FinishJobs.
 func (v *Video) moveFile() {
 	if v.State == Transcoding {
 		v.State = TranscodingFailed
@@ -45,13 +48,13 @@ func (s *State) FinishJobs() {
 	}
 }
 
-// replacementRefusal returns the status with which a video's file may not be replaced, or 0. It
-// follows checkCanUpdateVideoFile in PeerTube's validators/videos/video-source.ts.
+// replacementRefusal returns the HTTP status that refuses to replace a video's file, or 0 if it may
+// be replaced. It follows checkCanUpdateVideoFile in PeerTube's validators/videos/video-source.ts.
 func (s *Server) replacementRefusal(v *Video) int {
 	switch {
 	case !s.state.FileUpdates:
 		return 403
-	case v.StreamKey != "":
+	case v.StreamKey != "": // a live stream
 		return 400
 	case v.State == Transcoding:
 		return 409
@@ -74,8 +77,9 @@ func (s *Server) beginReplacement(x *exchange) (int, any) {
 	return s.openUpload(x, file)
 }
 
-// replaceFile keeps all of a video but its file. Like PeerTube's controllers/api/videos/source.ts, it
-// answers with the source, and not with the video.
+// replaceFile gives v the uploaded file, and keeps the rest of v. Like PeerTube's
+// controllers/api/videos/source.ts, it answers with a description of the file, and not with the
+// video.
 func (s *Server) replaceFile(v, file *Video) (int, any) {
 	if status := s.replacementRefusal(v); status != 0 {
 		return problem(status, "")

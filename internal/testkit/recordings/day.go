@@ -19,9 +19,9 @@ import (
 // FrameRate is that of a Day, in frames per second.
 const FrameRate = 25
 
-// Day is a room's day in which nobody pressed Next talk. A test saves its Program, broadcasts for a
-// moment, ends the stream, stops the node, and calls Replace. After the node's next start, the replay
-// grows to the day's length.
+// Day is a conference room's whole day as one recording, because nobody pressed "Next talk" to
+// split it. A test saves the day's Program, broadcasts for a moment, ends the stream, stops the
+// node, and calls Replace. After the node's next start, the replay grows to the day's length.
 type Day struct {
 	Length  time.Duration // a multiple of 2 s for each talk, so that each starts with a keyframe
 	Talks   int
@@ -50,7 +50,8 @@ func (d Day) Program(start time.Time) []talks.Talk {
 func (d Day) Write(tb testing.TB, dir string) {
 	tb.Helper()
 	const pulsesBitRate = 56_000
-	clip := Inflate(loopOfPulses(tb), max(d.BitRate-pulsesBitRate, 0)/8/FrameRate)
+	fillerBytesPerFrame := max(d.BitRate-pulsesBitRate, 0) / 8 / FrameRate
+	clip := Inflate(loopOfPulses(tb), fillerBytesPerFrame)
 	assert.NoError(tb, Write(tb.Context(), dir, encoder.Until(d.Length)(clip.Loop())))
 	for _, l := range Languages {
 		d.writeLanguage(tb, dir, l)
@@ -84,6 +85,9 @@ func (d Day) Replace(tb testing.TB, data string) {
 func Inflate(clip *encoder.Clip, fillerBytes int) *encoder.Clip {
 	const tagHeaderBytes = 5
 	payload := bytes.Repeat([]byte{0xff}, fillerBytes)
+	// The NAL unit has its type (6, SEI), the payload's type (3, filler), the payload's size, the
+	// payload and a stop bit. The size is written as a 0xff for each 255 bytes, and then the
+	// remainder.
 	sei := slices.Concat([]byte{6, 3}, payload[:fillerBytes/255], []byte{byte(fillerBytes % 255)}, payload, []byte{0x80})
 	length := binary.BigEndian.AppendUint32(nil, uint32(len(sei)))
 	inflated := *clip

@@ -15,8 +15,8 @@ import (
 	"shoal/segmenter/cmaf"
 )
 
-// Language is a recorded language of a Day. Its interpreter beeps in about half of the seconds, in a
-// pattern that never repeats, so that a shift by whole seconds shows too.
+// Language is a recorded language of a Day. Its interpreter beeps in about half of the seconds, in
+// a pattern that never repeats, so that a test can detect a shift even by whole seconds.
 type Language struct {
 	Code string
 	Tag  string // ISO 639-2, as in an MP4 track
@@ -25,8 +25,9 @@ type Language struct {
 	rota string
 }
 
-// Languages are those of every Day. French is missing at the start, and at either side of some cuts.
-// German is missing across cuts, and for the whole second talk.
+// Languages are those of every Day. A cut is the boundary between two talks. French has no
+// interpreter at the start, and on one side of some cuts. German has none on both sides of some
+// cuts, and for the whole second talk.
 var Languages = []Language{
 	{Code: "de", Tag: "deu", rota: "+++------+++++"},
 	{Code: "fr", Tag: "fra", rota: "-++++"},
@@ -79,6 +80,8 @@ func (d Day) Beeps(l Language, from, to int) (all []time.Duration) {
 
 // encodeSounds returns Opus packets with a second of each sound, in the order of their values.
 func encodeSounds(tb testing.TB) [][]byte {
+	// The tone is muted except for two beeps of 0.2 s. They are in the second and third seconds, at
+	// the times in beepStarts.
 	const args = "-f lavfi -i sine=1000:r=48000:d=3:samples_per_frame=240," +
 		"volume=4*'(between(t,1.099,1.299)+between(t,2.519,2.719))':eval=frame " +
 		"-map 0:a -ac 2 -c:a libopus -b:a 64k -vbr off -application lowdelay -f data -"
@@ -98,20 +101,22 @@ func (d Day) writeLanguage(tb testing.TB, dir string, l Language) {
 	header, err := cmaf.Init([]media.Track{{ID: 1, Codec: opus, Timescale: opusRate, Channels: 2}})
 	assert.NoError(tb, err)
 
-	sounds, origin, next := encodeSounds(tb), segments[0].Start, 0
+	sounds, dayStart, endSecond := encodeSounds(tb), segments[0].Start, 0
 	var w *recording.Writer
 	for i, s := range segments {
-		first := next
-		next = int((s.Start + s.Duration - origin).Round(time.Second) / time.Second)
+		// The segment covers the seconds [firstSecond, endSecond) of the day.
+		firstSecond := endSecond
+		endSecond = int((s.Start + s.Duration - dayStart).Round(time.Second) / time.Second)
 		part := &media.Part{Segment: s.Number, Duration: s.Duration, Independent: true}
 		var language media.Interpretation
-		for second := first; second < next; second++ {
+		for second := firstSecond; second < endSecond; second++ {
 			packets := sounds[int(d.soundAt(l, second))*packetsPerSecond:][:packetsPerSecond]
-			chunk := opusChunk(s.Number, origin+time.Duration(second)*time.Second, packets)
+			chunk := opusChunk(s.Number, dayStart+time.Duration(second)*time.Second, packets)
 			part.Chunks = append(part.Chunks, chunk)
 			part.Size += len(chunk.Data)
 			language.Interpreted = language.Interpreted || d.IsInterpreted(l, second)
 		}
+		// A run (a set of files) is either interpreted or not, so a change starts a new run.
 		if w != nil && w.Run().Language != language {
 			assert.NoError(tb, w.Close())
 			w = nil
@@ -120,6 +125,7 @@ func (d Day) writeLanguage(tb testing.TB, dir string, l Language) {
 			run := main
 			run.Rendition, run.Language, run.Codecs = recording.LanguageID(l.Code), language, opus.RFC6381()
 			run.Tracks = []recording.Track{{ID: 1, Kind: "audio", Timescale: opusRate, Channels: 2}}
+			// A later run has the same init segment as the first, and is told apart by its Piece.
 			if i > 0 {
 				run.First, run.Piece, run.Discontinuity = s.Number, uint32(s.Number), false
 			}

@@ -113,15 +113,15 @@ func (c *Crowd) Follow(node, actor string) {
 
 // Delivered counts the distinct (inbox, object) pairs that received an activity of the given type,
 // and returns that count and the number of duplicate deliveries.
-func (c *Crowd) Delivered(kind string) (subjects, repeats int) {
+func (c *Crowd) Delivered(kind string) (pairs, repeats int) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	for _, counts := range c.delivered {
 		for key, n := range counts {
 			if strings.HasPrefix(key, kind+" ") {
-				subjects, repeats = subjects+1, repeats+n-1
+				pairs, repeats = pairs+1, repeats+n-1
 			}
 		}
 	}
-	return subjects, repeats
+	return pairs, repeats
 }
