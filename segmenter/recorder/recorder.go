@@ -173,7 +173,8 @@ func (r *Recorder) run(opened chan<- struct{}, release func()) {
 		mode.update(now, r.poll(now, final))
 		// A nil channel leaves only the timer. Fast polling is useless while nothing can be
 		// written.
-		if r.openErr != nil || !mode.onChange {
+		canWrite := r.openErr == nil
+		if !canWrite || !mode.onChange {
 			changed = nil
 		}
 		nextPoll := now.Truncate(pollInterval).Add(pollInterval)

@@ -12,7 +12,7 @@ import (
 
 // A node without quorum queues its commands as entries. This file applies them to the cluster's
 // state when the node returns. Each entry records the state that it relied on: its guard covers the
-// user and the stream, and its basis covers the rest. The basis also has the entry's limits, which
+// user and the stream, and its basis covers the replay. The basis also has the entry's limits, which
 // are the audiences (see catalog.Audience) that the command chose on the node. A command that the
 // cluster refuses still "withdraws": whatever it has hidden or deleted stays that way.
 //
@@ -199,7 +199,7 @@ func (m *merge) checkBasis(e *entry) error {
 	case b.Audience != nil && !current.Equal(*b.Audience):
 		return errConflict
 	}
-	if b.Trim != "" {
+	if b.Trim != "" { // only a command that trims records the trim
 		trim, err := readTrim(m.tx, b.Session)
 		if err != nil {
 			return err
@@ -280,14 +280,16 @@ func (m *merge) checkNotTakenOver(e entry, session string) error {
 // protectUnknown handles a session whose start the cluster has refused, so that the catalog does
 // not know it. The node later recovers its media as a private video. After a rollover, the node
 // merges the media into the previous session instead, whose replay must therefore become private.
+// The media is discarded only in the first case below.
 // An id of 0 below means that the stream does not exist in the cluster.
 func (m *merge) protectUnknown(e entry, previous, session string) error {
 	id, err := videoID(m.tx, e.Video)
 	switch {
 	case err != nil:
 		return err
-	// The cluster has deleted the stream, and the entry does not ask to keep the media.
-	case id == 0 && !e.Basis.New && !e.Basis.KeepMedia: // a board that runs Shoal 0.5.0
+	// The cluster knew the stream (it is not New) and has deleted it, and the entry does not ask to
+	// keep the media. Only a board that runs Shoal 0.5.0 leaves KeepMedia unset.
+	case id == 0 && !e.Basis.New && !e.Basis.KeepMedia:
 		return catalog.DiscardSessionTx(m.tx, session)
 	case previous == "":
 		return nil
@@ -311,8 +313,9 @@ func (m *merge) protectRunning(running []string) error {
 		if s == nil || !s.widened {
 			continue
 		}
-		ended, err := catalog.EndWithoutMediaTx(m.tx, session)
-		if err == nil && !ended && s.stream != nil {
+		// This ends only a permanent stream's session. The node that has the media begins the next one.
+		isPermanent, err := catalog.EndWithoutMediaTx(m.tx, session)
+		if err == nil && !isPermanent && s.stream != nil {
 			_, err = s.stream.Enforce(m.tx)
 		}
 		if err != nil {

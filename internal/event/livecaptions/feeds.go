@@ -108,7 +108,7 @@ func (f *feed) dropBefore(number int64) {
 type Feeds struct {
 	maxReaders int
 	admit      func(context.Context, media.LiveID, url.Values) error
-	isVisible  func(*line) bool
+	isVisible  func(*line) bool          // false if the line has expired or is withheld; see Service.isVisible
 	fill       func(media.LiveID, *feed) // on a relay, runs while a feed has readers
 	filling    sync.WaitGroup
 
@@ -254,12 +254,13 @@ func (fs *Feeds) read(ctx context.Context, id media.LiveID, query url.Values, hi
 	recheck := retry.NewTicker(recheckInterval)
 	var sent update
 	var sentAt time.Time
-	// next is the number of the first line that this reader has not had. The requested history limits
-	// only the first round.
-	for next := int64(0); ; history = maxLines {
+	var next int64 // the number of the first line that this reader has not had
+	for {
 		u, changed := fs.snapshot(f)
 		firstUnsent := sort.Search(len(u.Lines), func(i int) bool { return u.Lines[i].Number >= next })
-		unsent := u.Lines[max(len(u.Lines)-history, firstUnsent):]
+		firstWanted := len(u.Lines) - history
+		history = maxLines // the requested history limits only the first round
+		unsent := u.Lines[max(firstWanted, firstUnsent):]
 		batch, consumed := fs.nextBatch(unsent)
 		if consumed > 0 {
 			next = unsent[consumed-1].Number + 1
