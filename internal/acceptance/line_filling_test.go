@@ -111,6 +111,20 @@ func (l *fillingLine) push(from *testnet.Host) (c *moqclient.Client) {
 	return c
 }
 
+// fillAtSpeed enters a speed that has no room for another viewer, and has a newcomer refused. The
+// refusal marks the line as filling, which the present viewers alone would not.
+func (l *fillingLine) fillAtSpeed(home *testnet.Host, speed int64) {
+	l.mustCall(http.MethodPut, "/api/v1/shoal/settings/uplink", capacity.Uplink{BitRate: speed, InternetOnly: true}, nil)
+	l.waitFor("the entered speed applies", func() bool { return l.line().Speed == speed })
+	l.waitFor("a newcomer is refused", func() bool {
+		c := l.push(home)
+		if c != nil {
+			c.Close()
+		}
+		return c == nil
+	})
+}
+
 func (l *fillingLine) watch(b *browser.Browser) adminTab {
 	p := adminTab{b.Open(l.T, smallWindow), l.T}
 	p.AddInitScript(countPeerConnections)
@@ -169,10 +183,9 @@ func TestFillingLine(t *testing.T) {
 		c.Close()
 	}
 	l.network.LimitUplink(l.server, 0)
-	l.mustCall(http.MethodPut, "/api/v1/shoal/settings/uplink", capacity.Uplink{BitRate: bitRate * 27 / 10, InternetOnly: true}, nil)
+	l.fillAtSpeed(home, bitRate*27/10)
 	first.Wait(waitTimeout, questionText+`.includes("will see your IP address") && document.querySelector("#share-decline").checkVisibility()`)
 	first.checkLayout("share-question")
-	l.waitFor("the entered speed applies", func() bool { return !l.line().Measured })
 
 	if live := l.status(l.server, l.stream); live.Mesh != nil || live.Full || l.push(l.server) == nil {
 		t.Errorf("a local viewer is asked or refused: %+v", live)
@@ -226,16 +239,7 @@ func TestListenersShareWithoutHLS(t *testing.T) {
 	b := browser.StartInNamespace(t, home.Namespace(), "no-proxy-server", browser.WithoutMDNS)
 	first := l.watch(b)
 	first.Wait(waitTimeout, isPlayingNow)
-	speed := 2 * int64(l.status(home, l.stream).Bitrate)
-	l.mustCall(http.MethodPut, "/api/v1/shoal/settings/uplink", capacity.Uplink{BitRate: speed, InternetOnly: true}, nil)
-	l.waitFor("the entered speed applies", func() bool { return l.line().Speed == speed })
-	l.waitFor("a newcomer is refused", func() bool {
-		c := l.push(home)
-		if c != nil {
-			c.Close()
-		}
-		return c == nil
-	})
+	l.fillAtSpeed(home, 2*int64(l.status(home, l.stream).Bitrate))
 
 	// The newcomer is on another site, in a sandboxed frame.
 	tab := b.Open(t, wordPressWindow)
