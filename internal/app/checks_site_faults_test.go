@@ -25,6 +25,7 @@ var siteFaults = []fault{
 	{check: "encoder_keys", name: "key is mistyped", reason: "wrong_key", arrange: mistypedKey},
 	{check: "servers", name: "second node is switched off", reason: "node_lost", arrange: lostNode},
 	{check: "servers", name: "server is drained and removed", reason: "node_removed", arrange: removedNode},
+	{check: "servers", name: "server is removed while it runs", reason: "node_removed", arrange: removedRunningNode},
 	{check: "queue", name: "outage lasts too long", reason: "queue_filling", arrange: fillingQueue},
 	{check: "queued_changes", name: "both sides edit a stream", reason: "change_dropped", arrange: conflictingChange},
 	{check: "queued_changes", name: "an edited replay is restricted", reason: "edit_conflict", arrange: conflictingEdit},
@@ -117,6 +118,16 @@ func removedNode(s *checkSite) scene {
 	s.must("POST", path+"/drain", "", nil)
 	remove := func() { founder.must("DELETE", path, "", nil) }
 	return scene{breakIt: func() { s.whileOff(remove) }, isFinal: true}
+}
+
+// removedRunningNode removes a drained node that stays on, so that it may see its own removal.
+func removedRunningNode(s *checkSite) scene {
+	founder := s.adminClient
+	s.start(s.joinNode())
+	s.awaitPeer()
+	path := "/nodes/" + s.node.ClusterID()
+	s.must("POST", path+"/drain", "", nil)
+	return scene{breakIt: func() { founder.must("DELETE", path, "", nil) }, isFinal: true}
 }
 
 // moveToBoard makes the site's node the server of a new board, and continues on that board.

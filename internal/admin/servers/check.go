@@ -99,15 +99,17 @@ func (c Cluster) observeDatabase(context.Context) ([]health.Result, error) {
 }
 
 func (c Cluster) observeServers(ctx context.Context) ([]health.Result, error) {
-	if !c.Agent.Several() { // a single node has no peers or quorum to lose
-		return nil, nil
-	}
 	// The other nodes answer, but refuse this one. Report only that, because waiting will not help.
+	// This comes first, because a node that has seen its own removal from a pair knows only one server.
 	if c.Agent.Rejected() {
-		if c.Agent.Draining() {
+		sawOwnRemoval := !c.Agent.IsMember(c.Agent.ID()) // its record, which said Draining, is then gone
+		if c.Agent.Draining() || sawOwnRemoval {
 			return nodeRemoved.If(true), nil
 		}
 		return nodeRejected.If(true), nil
+	}
+	if !c.Agent.Several() { // a single node has no peers or quorum to lose
+		return nil, nil
 	}
 	members, err := c.Agent.Members(ctx)
 	if err != nil {
