@@ -97,12 +97,12 @@ func (c *conversion) read(out io.Reader) error {
 	}
 }
 
-// feed queues the run's new parts without blocking. It stops before unrecorded media.
+// feed queues the run's new parts without blocking. It stops at a segment that w lacks.
 func (c *conversion) feed(w *live.Window) {
 	for len(c.input) < cap(c.input) {
 		s := w.Segment(c.segment)
 		switch {
-		case s == nil || s.Unrecorded || !isSameRun(s.Init, c.init):
+		case s == nil || !isSameRun(s.Init, c.init):
 			return
 		case c.part < len(s.Parts):
 			c.feedPart(s.Parts[c.part])

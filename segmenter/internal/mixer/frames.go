@@ -46,7 +46,7 @@ func (all frames) at(t time.Duration) *frame {
 
 func isOpus(t *media.Track) bool { return t != nil && t.Codec.RFC6381() == stereo.RFC6381() }
 
-// opusFrames returns a run's recordable packets that start between two of its media times. A run is
+// opusFrames returns a run's packets that start between two of its media times. A run is
 // the media that shares one Init. opusFrames returns no packets unless the run has Opus.
 func opusFrames(w *live.Window, init *media.Init, from, to time.Duration) (all frames) {
 	audio := init.Track(media.Audio)
@@ -55,7 +55,7 @@ func opusFrames(w *live.Window, init *media.Init, from, to time.Duration) (all f
 	}
 	for _, s := range w.Retained() {
 		isOutOfRange := s.Start > to+margin || s.Start+s.Duration < from-margin
-		if s.Unrecorded || !isSameRun(s.Init, init) || isOutOfRange {
+		if !isSameRun(s.Init, init) || isOutOfRange {
 			continue
 		}
 		for _, p := range s.Parts {

@@ -9,7 +9,8 @@
 // For each of the parent's segments, it builds a segment of gapless Opus with the same number and
 // times. An interpreter's packets are copied. Where there are none, it inserts the original audio, or
 // else silence. ffmpeg converts what is not Opus. A break has no segments, and an unrecorded segment
-// gets no media, so neither needs a rule of its own.
+// gets no media, so neither needs a rule of its own. Only the parent's Unrecorded flags count. Those of
+// an interpreter's stream cover its own whole segments, which reach into the talks before and after.
 //
 // A "run" is the media that shares one media.Init, and so has one clock. Its "zero" is the wall-clock
 // time at which its media time 0 would have arrived here. The difference between two zeros converts
@@ -41,9 +42,10 @@ const (
 	// normalize fills. Without an interpreter, it waits for minWait, in case one has just begun.
 	minWait = 700 * time.Millisecond
 	maxWait = 3500 * time.Millisecond
-	// flushWait replaces both at the end of a recording, which waits for at most flushTimeout.
-	flushWait    = 300 * time.Millisecond
-	flushTimeout = 1500 * time.Millisecond
+	// At the end of a recording, the last segments are mixed from whatever is there after flushWait.
+	// The recorder waits for them for at most flushTimeout.
+	flushWait    = time.Second
+	flushTimeout = 2 * time.Second
 )
 
 // Language is a language that is to be recorded.
@@ -88,8 +90,9 @@ type Mixer struct {
 	mu         sync.Mutex
 	windows    map[media.RenditionID]*live.Window
 	statuses   map[media.RenditionID]Status
-	flushEnd   uint64 // the segments before this number are needed at once
-	sharedNext uint64 // a copy of next, for Flush on other goroutines
+	flushEnd   uint64    // the segments before this number are needed by flushBy
+	flushBy    time.Time // when their wait for an interpreter or for ffmpeg ends
+	sharedNext uint64    // a copy of next, for Flush on other goroutines
 	isMixing   bool
 }
 
@@ -210,24 +213,28 @@ func (m *Mixer) mixSegment(ctx context.Context, w *live.Window, s *media.Segment
 	end := zero.Add(s.Start + s.Duration) // when the segment's end arrived
 	m.mu.Lock()
 	isFlushing := s.Number < m.flushEnd
+	isOverdue := isFlushing && now.After(m.flushBy)
 	m.mu.Unlock()
-	needsOriginal := false
+	var awaitsInterpreter, needsOriginal bool
 	for _, t := range m.tracks {
-		if t.interpreter.isAwaited(end, now, isFlushing) {
+		awaitsInterpreter = awaitsInterpreter || t.interpreter.isAwaited(end, now)
+		// A flush has no time to wait for an interpreter first and for ffmpeg afterwards.
+		if awaitsInterpreter && !isFlushing {
 			return false
 		}
 		needsOriginal = needsOriginal || t.lacksInterpreter(s, zero)
 	}
 	var original frames
 	var originalErr error
+	hasOriginal := true
 	if needsOriginal && !s.Unrecorded {
-		var isReady bool
-		original, isReady, originalErr = m.original.framesOf(ctx, w, s, now)
-		if !isReady {
-			return false
-		}
+		original, hasOriginal, originalErr = m.original.framesOf(ctx, w, s, now)
 	} else {
 		m.original.stop()
+	}
+	isComplete := hasOriginal && !awaitsInterpreter
+	if !isComplete && !isOverdue {
+		return false
 	}
 	for _, t := range m.tracks {
 		// A language gets no segments from before it was added.
@@ -266,10 +273,14 @@ func (m *Mixer) Windows() []*live.Window {
 // Flush waits until the segments before number end are mixed, for at most flushTimeout. It
 // implements recorder.Languages.
 func (m *Mixer) Flush(end uint64) {
+	m.mu.Lock()
+	if end > m.flushEnd {
+		m.flushEnd, m.flushBy = end, time.Now().Add(flushWait)
+	}
+	m.mu.Unlock()
 	isPending := func() bool {
 		m.mu.Lock()
 		defer m.mu.Unlock()
-		m.flushEnd = max(m.flushEnd, end)
 		return m.isMixing && m.sharedNext < end
 	}
 	deadline := time.Now().Add(flushTimeout)

@@ -36,6 +36,8 @@ type sender struct {
 	stream  *live.Stream
 	speaker string
 	began   time.Time
+	// Packets that are due in this period, which counts from began, arrive at its end.
+	outageStart, outageEnd time.Duration
 
 	inits        uint32
 	chunks       uint64
@@ -57,9 +59,15 @@ func (s *sender) send(segments int, interval time.Duration) {
 	}
 	s.inits++
 	assert.NoError(s.t, s.stream.Begin(init))
+	due := time.Since(s.began)
 	for range segments * framesPerSegment {
-		packet := fmt.Appendf(bytes.Clone(stereo.Silence()), "<%s %d>", s.speaker, time.Since(s.began).Milliseconds())
-		time.Sleep(interval)
+		packet := fmt.Appendf(bytes.Clone(stereo.Silence()), "<%s %d>", s.speaker, due.Milliseconds())
+		due += interval
+		arrival := due
+		if due > s.outageStart {
+			arrival = max(due, s.outageEnd)
+		}
+		time.Sleep(arrival - time.Since(s.began))
 		c := &media.Chunk{
 			Live: init.Live, Epoch: init.Epoch, Seq: s.chunks, Track: opusTrack.ID, DTS: s.frames * 960, Duration: 960, Timescale: opusRate,
 			Independent: true, Segment: uint64(s.frames / framesPerSegment), Part: uint32(s.frames % framesPerSegment / framesPerPart),
@@ -76,6 +84,7 @@ func (s *sender) send(segments int, interval time.Duration) {
 type room struct {
 	floor, booth *sender
 	isRecorded   atomic.Bool
+	afterEnd     sync.WaitGroup // senders that outlast the recording
 }
 
 // record runs a script on a simulated clock, and returns the recording.
@@ -102,6 +111,7 @@ func record(t *testing.T, script func(*room, *sync.WaitGroup)) *recording.Record
 		running.Wait()
 		_, err = rec.Finish(t.Context())
 		assert.NoError(t, err)
+		r.afterEnd.Wait()
 	})
 	rec, err := recording.Open(dir)
 	assert.NoError(t, err)
@@ -223,6 +233,42 @@ func TestBreakAndUnrecordedTalkAreLeftOut(t *testing.T) {
 	}
 	expectNoneBetween(t, rec, 7100*time.Millisecond, 15900*time.Millisecond)
 	expectNoneBetween(t, rec, 22100*time.Millisecond, 27900*time.Millisecond)
+}
+
+// An interpreter's stream is flagged too, but its segments begin at other times than the room's.
+func TestInterpreterIsKeptAroundUnrecordedTalk(t *testing.T) {
+	rec := record(t, func(r *room, running *sync.WaitGroup) {
+		running.Go(func() {
+			r.booth.send(3, frameDuration)
+			r.booth.isUnrecorded.Store(true)
+			r.booth.send(4, frameDuration)
+			r.booth.isUnrecorded.Store(false)
+			r.booth.send(4, frameDuration)
+		})
+		time.Sleep(time.Second)
+		r.floor.send(3, frameDuration)
+		r.floor.isUnrecorded.Store(true)
+		r.floor.send(3, frameDuration)
+		r.floor.isUnrecorded.Store(false)
+		r.floor.send(3, frameDuration)
+	})
+	if got := checkSync(t, rec); got != "booth" {
+		t.Errorf("the turns are %q", got)
+	}
+	expectNoneBetween(t, rec, 7100*time.Millisecond, 12900*time.Millisecond)
+}
+
+// The interpreter's last words are held up in the network when the recording ends, at 7 s.
+func TestEndWaitsForLateInterpreter(t *testing.T) {
+	rec := record(t, func(r *room, _ *sync.WaitGroup) {
+		r.booth.outageStart, r.booth.outageEnd = 6500*time.Millisecond, 7700*time.Millisecond
+		r.afterEnd.Go(func() { r.booth.send(4, frameDuration) })
+		time.Sleep(time.Second)
+		r.floor.send(3, frameDuration)
+	})
+	if got := checkSync(t, rec); got != "booth" {
+		t.Errorf("the turns are %q", got)
+	}
 }
 
 // expectNoneBetween searches the files for what the interpreter said in a period.

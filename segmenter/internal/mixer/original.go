@@ -2,6 +2,7 @@ package mixer
 
 import (
 	"context"
+	"slices"
 	"time"
 
 	"shoal/internal/live"
@@ -26,7 +27,7 @@ func (o *original) framesOf(ctx context.Context, w *live.Window, s *media.Segmen
 	audio := s.Init.Track(media.Audio)
 	if audio == nil || isOpus(audio) {
 		o.stop()
-		return opusFrames(w, s.Init, from, to), true, nil
+		return opusFrames(withoutUnrecorded(w), s.Init, from, to), true, nil
 	}
 	// A conversion cannot continue across a discontinuity in the stream.
 	if o.conversion != nil && !isSameRun(o.conversion.init, s.Init) {
@@ -39,7 +40,7 @@ func (o *original) framesOf(ctx context.Context, w *live.Window, s *media.Segmen
 		o.conversion, o.err = startConversion(ctx, o.sandbox, s)
 	}
 	if o.err == nil {
-		o.conversion.feed(w)
+		o.feed(w)
 		isReady, o.err = o.conversion.hasReached(to, now)
 		if o.err == nil {
 			return o.conversion.framesBetween(from, to), isReady, nil
@@ -54,8 +55,14 @@ func (o *original) framesOf(ctx context.Context, w *live.Window, s *media.Segmen
 // feed passes new audio to a running conversion.
 func (o *original) feed(w *live.Window) {
 	if o.conversion != nil {
-		o.conversion.feed(w)
+		o.conversion.feed(withoutUnrecorded(w))
 	}
+}
+
+// withoutUnrecorded returns a window of the segments that may be recorded. It may be empty.
+func withoutUnrecorded(w *live.Window) *live.Window {
+	segments := slices.DeleteFunc(slices.Clone(w.Retained()), func(s *media.Segment) bool { return s.Unrecorded })
+	return &live.Window{Segments: segments}
 }
 
 func (o *original) stop() {

@@ -154,8 +154,8 @@ func (s *source) runOf(init *media.Init) *run {
 }
 
 // isAwaited reports whether mixing should wait for more of this source's media. end is the wall-clock
-// time up to which the media is needed. isFlushing shortens the wait at the end of a recording.
-func (s *source) isAwaited(end, now time.Time, isFlushing bool) bool {
+// time up to which the media is needed.
+func (s *source) isAwaited(end, now time.Time) bool {
 	if n := len(s.runs); n > 0 && s.runs[n-1].isTimed() {
 		newest := s.runs[n-1]
 		availableUntil := newest.zero().Add(newest.opusEnd())
@@ -164,10 +164,7 @@ func (s *source) isAwaited(end, now time.Time, isFlushing bool) bool {
 		}
 	}
 	wait := minWait
-	switch {
-	case isFlushing:
-		wait = flushWait
-	case now.Sub(s.advancedAt) < maxWait:
+	if now.Sub(s.advancedAt) < maxWait {
 		wait = maxWait // an interpreter has been sending lately
 	}
 	return now.Sub(end) < wait
