@@ -80,6 +80,7 @@ type Agent struct {
 	node            *cluster.Node
 	members         *members.Members
 	memberCache     atomic.Pointer[[]members.Node]
+	isDraining      atomic.Bool                            // as of this node's latest member record, which a removal deletes
 	voterChoice     func(context.Context) (*string, error) // reads voterSetting
 	cachedVoter     atomic.Pointer[string]                 // its value as of the last poll
 	newerGeneration atomic.Uint64                          // a newer generation that peers formed without this node, or 0

@@ -101,16 +101,12 @@ func (a *Agent) MayBeMember(ctx context.Context, id string) bool {
 }
 
 // Draining reports whether this node was being drained when it last heard from its cluster.
-func (a *Agent) Draining() bool {
-	self, _ := a.selfMember()
-	return self.Draining
-}
+func (a *Agent) Draining() bool { return a.isDraining.Load() }
 
 // RefusesEncoders reports whether this node must reject new encoder connections, because it is
 // draining or is a witness.
 func (a *Agent) RefusesEncoders() bool {
-	self, _ := a.selfMember()
-	return self.Draining || !a.Carries()
+	return a.Draining() || !a.Carries()
 }
 
 // Nodes returns the IDs of the other media nodes that are not draining, whether or not they are
@@ -164,6 +160,9 @@ func (a *Agent) updatePeers(ctx context.Context) {
 		return
 	}
 	a.memberCache.Store(&records)
+	if self, isMember := a.selfMember(); isMember {
+		a.isDraining.Store(self.Draining)
+	}
 	if voter, err := a.voterChoice(ctx); err == nil {
 		a.cachedVoter.Store(voter)
 	}

@@ -26,6 +26,7 @@ var siteFaults = []fault{
 	{check: "servers", name: "second node is switched off", reason: "node_lost", arrange: lostNode},
 	{check: "servers", name: "server is drained and removed", reason: "node_removed", arrange: removedNode},
 	{check: "servers", name: "server is removed while it runs", reason: "node_removed", arrange: removedRunningNode},
+	{check: "servers", name: "server is removed without draining", reason: "node_rejected", arrange: removedUndrainedNode},
 	{check: "queue", name: "outage lasts too long", reason: "queue_filling", arrange: fillingQueue},
 	{check: "queued_changes", name: "both sides edit a stream", reason: "change_dropped", arrange: conflictingChange},
 	{check: "queued_changes", name: "an edited replay is restricted", reason: "edit_conflict", arrange: conflictingEdit},
@@ -127,7 +128,16 @@ func removedRunningNode(s *checkSite) scene {
 	s.awaitPeer()
 	path := "/nodes/" + s.node.ClusterID()
 	s.must("POST", path+"/drain", "", nil)
+	eventually.True(s, "the node is draining", s.node.IsDraining)
 	return scene{breakIt: func() { founder.must("DELETE", path, "", nil) }, isFinal: true}
+}
+
+// removedUndrainedNode removes a running node that may still have the only copy of a replay.
+func removedUndrainedNode(s *checkSite) scene {
+	founder := s.adminClient
+	s.start(s.joinNode())
+	s.awaitPeer()
+	return scene{breakIt: func() { founder.must("DELETE", "/nodes/"+s.node.ClusterID(), "", nil) }, isFinal: true}
 }
 
 // moveToBoard makes the site's node the server of a new board, and continues on that board.

@@ -102,8 +102,7 @@ func (c Cluster) observeServers(ctx context.Context) ([]health.Result, error) {
 	// The other nodes answer, but refuse this one. Report only that, because waiting will not help.
 	// This comes first, because a node that has seen its own removal from a pair knows only one server.
 	if c.Agent.Rejected() {
-		sawOwnRemoval := !c.Agent.IsMember(c.Agent.ID()) // its record, which said Draining, is then gone
-		if c.Agent.Draining() || sawOwnRemoval {
+		if c.Agent.Draining() {
 			return nodeRemoved.If(true), nil
 		}
 		return nodeRejected.If(true), nil
