@@ -12,11 +12,14 @@ import (
 	"shoal/federation/activitypub"
 )
 
+// softSpace stands for a line break in HTML source. It becomes a space, or nothing at a line's edge.
+const softSpace = "\r"
+
 var (
-	// sourceLineBreaks matches line breaks in HTML source, which count only as a space.
-	sourceLineBreaks = regexp.MustCompile(`[\r\n]+`)
-	// paddedLineBreak matches a line break of the result, with the spaces around it.
-	paddedLineBreak = regexp.MustCompile(` *\n *`)
+	// sourceLineBreaks matches line breaks in HTML source, with the indentation that follows them.
+	sourceLineBreaks = regexp.MustCompile(`[\r\n][\r\n\t ]*`)
+	// paddedLineBreak matches a line break of the result, with the soft spaces around it.
+	paddedLineBreak = regexp.MustCompile(softSpace + `*\n` + softSpace + `*`)
 )
 
 // noteText returns a note's content as text. PeerTube sends the Markdown source and Mastodon sends
@@ -64,13 +67,14 @@ func htmlToText(source string) string {
 		kind := z.Next()
 		if kind == html.ErrorToken { // EOF, the only error possible with a string
 			out.WriteString(label.String())
-			return strings.TrimSpace(paddedLineBreak.ReplaceAllString(out.String(), "\n"))
+			text := paddedLineBreak.ReplaceAllString(out.String(), "\n")
+			return strings.TrimSpace(strings.ReplaceAll(text, softSpace, " "))
 		}
 		t := z.Token()
 		switch kind {
 		case html.TextToken:
 			if skipDepth == 0 {
-				write(sourceLineBreaks.ReplaceAllString(t.Data, " "))
+				write(sourceLineBreaks.ReplaceAllString(t.Data, softSpace))
 			}
 		case html.StartTagToken, html.SelfClosingTagToken:
 			switch t.DataAtom {

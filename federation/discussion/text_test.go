@@ -16,6 +16,8 @@ var texts = map[string]string{
 	`<a href="https://a.example/@bea">@bea@b.example</a>`:              "@bea@b.example",
 	`<a href="https://a.example/x">the programme</a>`:                  "the programme (https://a.example/x)",
 	`<a href="javascript:alert(1)">click</a>`:                          "click",
+	"<pre><code>if x {<br>  y()<br>}</code></pre>":                     "if x {\n  y()\n}",
+	"<p>One\n  <b>two</b>\n  <br>\n  three</p>":                        "One two\nthree",
 	"<ul><li>a</li><li>b</li></ul>":                                    "- a\n- b",
 	"<style>p{}</style><title>x</title>text</style> <a href='https://": "text",
 }
