@@ -144,6 +144,11 @@ func TestBoardPage(t *testing.T) {
 		h.Synchronized.Store(false)
 	})
 
+	t.Run("the panel that was opened last stays open", func(t *testing.T) {
+		p.Do(`for (const id of ['board-system', 'maintenance']) document.getElementById(id).open = true`)
+		p.Wait(waitTimeout, `[...document.querySelectorAll('.setting[open]')].map((e) => e.id).join() === 'maintenance'`)
+	})
+
 	t.Run("power", func(t *testing.T) {
 		p.Click("#shutdown")
 		p.Click("#confirm-no")

@@ -270,6 +270,9 @@ func (p *Page) Reveal(selector string) {
 	p.tb.Fatalf("the sections around %s do not open", selector)
 }
 
+// openSections lists the IDs of the open details and dialog elements.
+const openSections = `[...document.querySelectorAll('[open]')].map((e) => e.id || e.localName)`
+
 // click clicks an element. In a Chromium tab, a layout shift can make the click miss, so a listener
 // in the page records whether the element was hit. After three misses, click returns without failing
 // the test.
@@ -312,7 +315,7 @@ func (p *Page) click(selector string) {
 		if !missed {
 			return
 		}
-		p.tb.Logf("a click missed %s", selector)
+		p.tb.Logf("a click missed %s; the open sections are %q", selector, Eval[[]string](p, openSections))
 		time.Sleep(500 * time.Millisecond) // lets the layout settle
 	}
 }

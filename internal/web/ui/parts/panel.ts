@@ -30,7 +30,7 @@ export function more(...content: Node[]): HTMLDetailsElement {
   return el("details", { class: "more" }, worded("summary", "form.more"), el("div", { class: "form" }, ...content));
 }
 
-function closeOtherPanels({ target }: Event): void {
+function closeOtherPanels(target: Node): void {
   if (!(target instanceof HTMLElement) || !target.matches(".setting[open]")) return;
   for (const other of target.closest(".settings")?.querySelectorAll<HTMLDetailsElement>(".setting[open]") ?? []) {
     if (!other.contains(target) && !target.contains(other)) other.open = false;
@@ -55,6 +55,9 @@ function showFragment(): void {
   target.scrollIntoView({ block: "nearest" });
 }
 
-document.addEventListener("toggle", closeOtherPanels, { capture: true });
+// A busy browser delays toggle events, so that of one panel could close a panel that was opened later.
+new MutationObserver((changes) => {
+  for (const { target } of changes.reverse()) closeOtherPanels(target);
+}).observe(document.body, { subtree: true, attributeFilter: ["open"] });
 addEventListener("hashchange", showFragment);
 showFragment();
