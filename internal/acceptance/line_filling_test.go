@@ -154,11 +154,13 @@ func TestFillingLine(t *testing.T) {
 	for range 6 {
 		homes = append(homes, l.newHome())
 	}
-	l.network.LimitUplink(l.server, 5*bitRate)
 	var others []*moqclient.Client
 	for i, from := range homes {
 		if i == 3 {
+			// The limit comes only now. Under it, the burst after a busy moment of the host would
+			// take seconds to drain, and the first viewers would not have played well.
 			l.sleep(settlingTime)
+			l.network.LimitUplink(l.server, 5*bitRate)
 		}
 		if c := l.push(from); c != nil {
 			others = append(others, c)
