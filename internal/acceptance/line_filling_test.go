@@ -172,9 +172,9 @@ func TestFillingLine(t *testing.T) {
 
 	const measuredLimit = `#limit-list [data-kind=measured]`
 	studio.awaitText(measuredLimit, "slowed down")
-	studio.checkLayout("studio-measured-line")
 	studio.Click(measuredLimit + " button")
 	studio.awaitText(measuredLimit, "Lifted until the broadcast ends")
+	studio.checkLayout("studio-measured-line") // only now, because a measured speed expires meanwhile
 	l.waitFor("nobody is slowed", func() bool { return l.line().Slowed == 0 })
 	if live := l.status(home, l.stream); live.Full {
 		t.Error("the line refuses viewers after it was lifted")
