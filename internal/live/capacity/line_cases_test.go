@@ -75,6 +75,17 @@ var lineCases = []lineCase{
 		s.wantSpeed(9.5)
 		s.wantRefusal()
 	}},
+	{name: "a hiccup while newcomers are slowed", speed: 9.5, run: func(s *lineSite) {
+		earlier := s.joinAll(100, 100, 100)
+		s.run(settlingTime)
+		s.joinAll(100, 100, 100)
+		s.wantProtection(2*time.Second, earlier...)
+		s.setSpeed(0.5 * mbit)
+		s.run(1800 * time.Millisecond)
+		s.setSpeed(9.5 * mbit)
+		s.wantProtection(5*time.Second, earlier...)
+		s.wantRefusal()
+	}},
 	{name: "newcomers who get less", speed: 9.5, run: func(s *lineSite) {
 		earlier := s.joinAll(100, 100, 100)
 		s.run(settlingTime)

@@ -38,7 +38,7 @@ const (
 	refuteFactor       = 1.25
 	// speedSmoothing is the weight of a sample that corrects the speed.
 	speedSmoothing = 0.1
-	// Throttling has failed if, after trialTime, no unthrottled viewer has caught up although the
+	// Throttling has failed if, for trialTime, no unthrottled viewer has caught up although the
 	// line carries less than the fraction maxTrialUse of its speed.
 	trialTime   = 4 * time.Second
 	maxTrialUse = 0.75
@@ -59,6 +59,7 @@ type estimator struct {
 	harmedFor   time.Duration // weighted; at most harmDelay
 	isCongested bool
 	throttle    throttle
+	helpedAt    time.Time // when throttling was last seen to help
 }
 
 // speed returns the line's speed while the evidence for it is fresh, and 0 otherwise.
@@ -84,8 +85,11 @@ func (e *estimator) update(t *timeline, a audience, p Policy) {
 	// rate may be off by one step. That matters on a very slow line. The viewers' errors are
 	// independent, so their sum grows with the square root of their number.
 	uncertainty := bitRate(ackBytes, w.duration) * math.Sqrt(float64(len(a)))
+	if e.isThrottlingHelpful(t, a) {
+		e.helpedAt = now
+	}
 	switch {
-	case e.hasThrottledInVain(t, a):
+	case e.hasThrottledInVain(now):
 		// The viewers' own links are slow, not the line, so they no longer count as witnesses.
 		for _, v := range a {
 			v.dismiss()
@@ -190,16 +194,24 @@ func (e *estimator) isFullAgain(t *timeline, a audience) bool {
 	return isSameSpeed && holdsBack && a.sharesQueue(w)
 }
 
-// hasThrottledInVain reports whether the viewers who kept their rate have gained nothing, which shows
-// that their own links are at fault.
-func (e *estimator) hasThrottledInVain(t *timeline, a audience) bool {
-	if len(e.throttle.viewers) == 0 || t.now.Sub(e.throttle.since) < trialTime {
-		return false
+// isThrottlingHelpful reports whether the viewers who kept their rate use what the throttled ones
+// leave of the line, or one of them has caught up.
+func (e *estimator) isThrottlingHelpful(t *timeline, a audience) bool {
+	if t.now.Sub(e.throttle.since) < recentSpan {
+		return false // the recent rates are partly from before
 	}
 	if t.latest(recentSpan).summarize(&e.total).rate >= maxTrialUse*e.lastSpeed {
-		return false
+		return true
 	}
-	return !slices.ContainsFunc(a, func(v *viewer) bool { return !v.isThrottled && !v.isBehind() })
+	return slices.ContainsFunc(a, func(v *viewer) bool { return !v.isThrottled && !v.isBehind() })
+}
+
+// hasThrottledInVain reports whether the viewers who kept their rate have gained nothing for
+// trialTime, which shows that their own links are at fault. A shorter lapse may be a pause of the
+// line or of this node.
+func (e *estimator) hasThrottledInVain(now time.Time) bool {
+	isOnTrial := now.Sub(e.throttle.since) < trialTime
+	return len(e.throttle.viewers) > 0 && !isOnTrial && now.Sub(e.helpedAt) >= trialTime
 }
 
 // discard is like expire, but also stops isFullAgain from confirming the old speed. A speed then
