@@ -18,6 +18,7 @@ import (
 	"time"
 
 	"shoal/internal/simulate/encoder"
+	"shoal/internal/sys/health"
 	"shoal/internal/testkit/assert"
 	"shoal/internal/testkit/browser"
 	"shoal/internal/testkit/clips"
@@ -164,9 +165,28 @@ func (h *site) awaitRecordingState(key, want string) {
 	})
 }
 
+// awaitInterpreterRecorded waits until the interpreter's voice reaches the disk. The check of the
+// language's recording must raise no alarm meanwhile.
+func (h *site) awaitInterpreterRecorded(uuid string) {
+	h.Helper()
+	h.waitFor("the interpreter is recorded", func() bool {
+		var reply struct{ Checks []health.Result }
+		h.mustCall(http.MethodGet, "/api/v1/shoal/studio/"+uuid+"/checks", nil, &reply)
+		i := slices.IndexFunc(reply.Checks, func(r health.Result) bool { return r.Check == "language_recording" })
+		if i < 0 {
+			return false
+		}
+		r := reply.Checks[i]
+		if r.IsProblem() {
+			h.Fatalf("false alarm: %+v", r)
+		}
+		return r.State == health.Good && !r.Idle
+	})
+}
+
 // TestRecordedLanguage records a room with AAC on one node, while its interpreter sends Opus to another.
 func TestRecordedLanguage(t *testing.T) {
-	parallel(t, 50*time.Second)
+	parallel(t, 60*time.Second)
 	h, second := newSite(t, node.Options{}), node.Start(t, node.Options{})
 	second.Join(waitContext(t), h.node, "media")
 	other := &site{T: t, Account: h.At(second), node: second, channel: h.channel}
@@ -204,8 +224,13 @@ func TestRecordedLanguage(t *testing.T) {
 	h.awaitRecorded(room.UUID, 6)
 	h.mustCall(http.MethodPut, talks+"/now", map[string]any{"talk": "secret"}, nil)
 	sayNothingPublic(2 * time.Second)
+	// The interpreter trails the unrecorded talk into the next one.
+	pulses.isSecret.Store(true)
 	h.mustCall(http.MethodPut, talks+"/now", map[string]any{"talk": "three"}, nil)
-	time.Sleep(9 * time.Second)
+	time.Sleep(8 * time.Second)
+	pulses.isSecret.Store(false)
+	h.awaitInterpreterRecorded(room.UUID)
+	time.Sleep(4 * time.Second)
 	h.mustCall(http.MethodPost, "/api/v1/shoal/studio/"+room.UUID+"/end", nil, nil)
 	replays := h.awaitTalks(room.UUID, "one", "three")
 
@@ -215,7 +240,7 @@ func TestRecordedLanguage(t *testing.T) {
 		t.Errorf("the download has the tracks %q", got)
 	}
 	expectSpeakers(t, download(h, first), "ooo", "iii", 4)
-	expectSpeakers(t, download(h, last), "iii", "iii", 2)
+	expectSpeakers(t, download(h, last), "ooo", "iii", 3)
 	// Replicas may divide the same media into different files, so count the recordings.
 	eventually.NoError(t, "the other node has the language of both replays", func() error {
 		files, recordings := other.recordedFiles("lang*.mp4"), map[string]bool{}

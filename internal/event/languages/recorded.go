@@ -75,6 +75,8 @@ type Progress struct {
 	// While no interpreter is connected, the parent's own audio (the "original") is recorded instead.
 	// OriginalErr is why the latest segment has silence in its place.
 	OriginalErr error
+	// After an unrecorded talk, interpreters are left out until WithheldUntil, because they trail it.
+	WithheldUntil time.Time
 }
 
 // Recordings records the languages of the streams that this node ingests.
@@ -140,6 +142,9 @@ func (a API) judgeRecording(parent *broadcast.Status, l RecordedLanguage, p Prog
 	}
 	if silence, ok := a.Lives.Feeding(parent.ID); ok && silence >= sourceTimeout {
 		return health.NotDue(subject) // there is no video to accompany
+	}
+	if time.Now().Before(p.WithheldUntil) {
+		return health.NotDue(subject)
 	}
 	isSpeaking := a.hasSource(l.Stream)
 	switch {

@@ -9,8 +9,9 @@
 // For each of the parent's segments, it builds a segment of gapless Opus with the same number and
 // times. An interpreter's packets are copied. Where there are none, it inserts the original audio, or
 // else silence. ffmpeg converts what is not Opus. A break has no segments, and an unrecorded segment
-// gets no media, so neither needs a rule of its own. Only the parent's Unrecorded flags count. Those of
-// an interpreter's stream cover its own whole segments, which reach into the talks before and after.
+// gets no media. After one, the interpreters stay left out for interpreterLag. Only the parent's
+// Unrecorded flags count. Those of an interpreter's stream cover its own whole segments, which reach
+// into the talk before.
 //
 // A "run" is the media that shares one media.Init, and so has one clock. Its "zero" is the wall-clock
 // time at which its media time 0 would have arrived here. The difference between two zeros converts
@@ -46,6 +47,10 @@ const (
 	// The recorder waits for them for at most flushTimeout.
 	flushWait    = time.Second
 	flushTimeout = 2 * time.Second
+
+	// interpreterLag is how far an interpreter may trail the speaker. For that long after an unrecorded
+	// talk, they may still be translating it, so the original audio takes their place.
+	interpreterLag = 10 * time.Second
 )
 
 // Language is a language that is to be recorded.
@@ -71,6 +76,8 @@ type Status struct {
 	WrittenAt, InterpretedAt time.Time
 	// OriginalErr is why the latest segment without an interpreter has silence instead of the original.
 	OriginalErr error
+	// WithheldUntil is when interpreters are recorded again after the latest unrecorded talk.
+	WithheldUntil time.Time
 }
 
 // Mixer mixes the languages of one stream. It implements recorder.Languages, and is safe for
@@ -86,6 +93,8 @@ type Mixer struct {
 	plannedAt time.Time
 	isLocal   bool
 	next      uint64 // the first of the parent's segments that has not been mixed
+	// Interpreters' audio that arrives before withheldUntil may belong to an unrecorded talk.
+	withheldUntil time.Time
 
 	mu         sync.Mutex
 	windows    map[media.RenditionID]*live.Window
@@ -196,7 +205,13 @@ func (m *Mixer) mixWindow(ctx context.Context, w *live.Window, now time.Time) {
 		if s.Number < m.next {
 			continue
 		}
-		if !s.Complete || !m.mixSegment(ctx, w, s, now) {
+		if !s.Complete {
+			return
+		}
+		if s.Unrecorded {
+			m.withheldUntil = now.Add(interpreterLag)
+		}
+		if !m.mixSegment(ctx, w, s, now) {
 			return
 		}
 		m.next = s.Number + 1
@@ -222,7 +237,7 @@ func (m *Mixer) mixSegment(ctx context.Context, w *live.Window, s *media.Segment
 		if awaitsInterpreter && !isFlushing {
 			return false
 		}
-		needsOriginal = needsOriginal || t.lacksInterpreter(s, zero)
+		needsOriginal = needsOriginal || t.lacksInterpreter(s, t.interpreterFrames(s, zero, m.withheldUntil))
 	}
 	var original frames
 	var originalErr error
@@ -239,7 +254,8 @@ func (m *Mixer) mixSegment(ctx context.Context, w *live.Window, s *media.Segment
 	for _, t := range m.tracks {
 		// A language gets no segments from before it was added.
 		if end.After(t.since) {
-			m.publish(t.id, t.mix(s, zero, original), w.Retained()[0].Number, originalErr)
+			mixed := t.mix(s, t.interpreterFrames(s, zero, m.withheldUntil), original)
+			m.publish(t.id, mixed, w.Retained()[0].Number, originalErr)
 		}
 	}
 	return true
@@ -256,6 +272,7 @@ func (m *Mixer) publish(id media.RenditionID, s *media.Segment, oldest uint64, o
 	}
 	m.windows[id] = &live.Window{Rendition: id, Segments: append(segments, s)}
 	status := m.statuses[id]
+	status.WithheldUntil = m.withheldUntil
 	status.OriginalErr = nil
 	if !s.Init.Interpretation.Interpreted {
 		status.OriginalErr = originalErr

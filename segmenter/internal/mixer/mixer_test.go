@@ -7,6 +7,7 @@ import (
 	"io"
 	"os"
 	"path/filepath"
+	"slices"
 	"strings"
 	"sync"
 	"sync/atomic"
@@ -218,7 +219,7 @@ func TestDriftingInterpreterStaysInSync(t *testing.T) {
 
 func TestBreakAndUnrecordedTalkAreLeftOut(t *testing.T) {
 	rec := record(t, func(r *room, running *sync.WaitGroup) {
-		running.Go(func() { r.booth.send(20, frameDuration) })
+		running.Go(func() { r.booth.send(25, frameDuration) })
 		time.Sleep(time.Second)
 		r.floor.send(3, frameDuration)
 		time.Sleep(9 * time.Second)
@@ -226,36 +227,70 @@ func TestBreakAndUnrecordedTalkAreLeftOut(t *testing.T) {
 		r.floor.isUnrecorded.Store(true)
 		r.floor.send(3, frameDuration)
 		r.floor.isUnrecorded.Store(false)
-		r.floor.send(3, frameDuration)
+		r.floor.send(8, frameDuration)
 	})
-	if got := checkSync(t, rec); got != "booth" {
+	if got := checkSync(t, rec); got != "booth floor booth" {
 		t.Errorf("the turns are %q", got)
 	}
 	expectNoneBetween(t, rec, 7100*time.Millisecond, 15900*time.Millisecond)
-	expectNoneBetween(t, rec, 22100*time.Millisecond, 27900*time.Millisecond)
+	expectNoneBetween(t, rec, 22100*time.Millisecond, 37900*time.Millisecond)
 }
 
 // An interpreter's stream is flagged too, but its segments begin at other times than the room's.
-func TestInterpreterIsKeptAroundUnrecordedTalk(t *testing.T) {
+func TestInterpreterIsKeptUntilUnrecordedTalk(t *testing.T) {
 	rec := record(t, func(r *room, running *sync.WaitGroup) {
 		running.Go(func() {
 			r.booth.send(3, frameDuration)
 			r.booth.isUnrecorded.Store(true)
-			r.booth.send(4, frameDuration)
-			r.booth.isUnrecorded.Store(false)
 			r.booth.send(4, frameDuration)
 		})
 		time.Sleep(time.Second)
 		r.floor.send(3, frameDuration)
 		r.floor.isUnrecorded.Store(true)
 		r.floor.send(3, frameDuration)
-		r.floor.isUnrecorded.Store(false)
-		r.floor.send(3, frameDuration)
 	})
 	if got := checkSync(t, rec); got != "booth" {
 		t.Errorf("the turns are %q", got)
 	}
-	expectNoneBetween(t, rec, 7100*time.Millisecond, 12900*time.Millisecond)
+	expectNoneBetween(t, rec, 7100*time.Millisecond, time.Minute)
+}
+
+// An unrecorded talk ends at 13 s, and the interpreter may trail it until 23 s.
+func TestTrailingInterpreterIsLeftOut(t *testing.T) {
+	for _, c := range []struct {
+		name     string
+		addedAt  time.Duration // when the language's recording is turned on
+		pause    time.Duration // a break after the talk
+		from, to time.Duration // the interpreter's first words after the talk lie in this period
+	}{
+		{name: "the next talk follows", from: 23 * time.Second, to: 23500 * time.Millisecond},
+		{name: "recording is turned on after the talk", addedAt: 14 * time.Second, from: 23 * time.Second, to: 25 * time.Second},
+		{name: "a break follows", pause: 12 * time.Second, from: 24900 * time.Millisecond, to: 25100 * time.Millisecond},
+	} {
+		t.Run(c.name, func(t *testing.T) {
+			rec := record(t, func(r *room, running *sync.WaitGroup) {
+				r.isRecorded.Store(false)
+				time.AfterFunc(c.addedAt, func() { r.isRecorded.Store(true) })
+				running.Go(func() { r.booth.send(22, frameDuration) })
+				time.Sleep(time.Second)
+				r.floor.send(3, frameDuration)
+				r.floor.isUnrecorded.Store(true)
+				r.floor.send(3, frameDuration)
+				r.floor.isUnrecorded.Store(false)
+				time.Sleep(c.pause)
+				r.floor.send(8, frameDuration)
+			})
+			language, err := rec.LanguageMP4(french)
+			words := wordsIn(contentOf(t, language, err))
+			i := slices.IndexFunc(words, func(w word) bool { return w.speaker == "booth" && w.sent > 7100*time.Millisecond })
+			if i < 0 {
+				t.Fatal("the interpreter is not recorded again")
+			}
+			if sent := words[i].sent; sent < c.from || sent > c.to {
+				t.Errorf("the interpreter is recorded again from %v, want %v to %v", sent, c.from, c.to)
+			}
+		})
+	}
 }
 
 // The interpreter's last words are held up in the network when the recording ends, at 7 s.

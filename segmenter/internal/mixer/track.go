@@ -75,21 +75,22 @@ func (p *position) fill(s *media.Segment, interpreter, original frames) (samples
 }
 
 // interpreterFrames returns the interpreter's packets around a segment, on the parent's clock. zero
-// is when the parent's media time 0 would have arrived.
-func (t *track) interpreterFrames(s *media.Segment, zero time.Time) frames {
-	return t.interpreter.framesBetween(zero, max(s.Start-margin, t.since.Sub(zero)), s.Start+s.Duration+margin)
+// is when the parent's media time 0 would have arrived. Packets from before withheldUntil are left out.
+func (t *track) interpreterFrames(s *media.Segment, zero, withheldUntil time.Time) frames {
+	from := max(s.Start-margin, t.since.Sub(zero), withheldUntil.Sub(zero))
+	return t.interpreter.framesBetween(zero, from, s.Start+s.Duration+margin)
 }
 
 // lacksInterpreter reports whether any part of a segment needs the original audio.
-func (t *track) lacksInterpreter(s *media.Segment, zero time.Time) bool {
+func (t *track) lacksInterpreter(s *media.Segment, interpreter frames) bool {
 	p := t.positionAt(s)
 	// This is a trial on a copy of the position, so the track does not advance.
-	samples, interpreted := p.fill(s, t.interpreterFrames(s, zero), nil)
+	samples, interpreted := p.fill(s, interpreter, nil)
 	return interpreted < len(samples)
 }
 
 // mix returns the language's version of one of the parent's segments.
-func (t *track) mix(s *media.Segment, zero time.Time, original frames) *media.Segment {
+func (t *track) mix(s *media.Segment, interpreter, original frames) *media.Segment {
 	mixed := &media.Segment{
 		Number:        s.Number,
 		Discontinuity: s.Discontinuity,
@@ -107,7 +108,7 @@ func (t *track) mix(s *media.Segment, zero time.Time, original frames) *media.Se
 	}
 	t.position = t.positionAt(s)
 	dts := t.dts
-	samples, interpreted := t.fill(s, t.interpreterFrames(s, zero), original)
+	samples, interpreted := t.fill(s, interpreter, original)
 	mixed.Init = t.initFor(s.Init, interpreted > 0)
 	part := &media.Part{Segment: s.Number, Duration: s.Duration, Independent: true}
 	for group := range slices.Chunk(samples, framesPerChunk) {
