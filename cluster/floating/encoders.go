@@ -107,11 +107,14 @@ func (s *encoderResetter) resetStaleConns(addr netip.Addr, stored, local []encod
 		nextRemaining[c] = 0 // this node's own encoders are never reset, even after they disconnect
 	}
 	for _, c := range stored {
+		if slices.Contains(local, c) {
+			continue
+		}
 		resetsLeft, known := s.remaining[c]
 		if !known {
 			resetsLeft = resetAttempts
 		}
-		if resetsLeft > 0 && !slices.Contains(local, c) {
+		if resetsLeft > 0 {
 			s.reset(addr, c)
 			sentReset = true
 		}
