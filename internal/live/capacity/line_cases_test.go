@@ -17,12 +17,22 @@ const (
 	settlingTime = 8 * time.Second
 )
 
-// lineCase is a situation with plainStream, which runs both in the model and with real sockets.
+// lineCase is a situation that runs both in the model and with real sockets.
 type lineCase struct {
 	name    string
 	speed   float64 // of the line, in Mbit/s
+	isRadio bool    // it uses radioStream instead of plainStream
 	isQuick bool    // CI also runs it with real sockets
-	run     func(*lineSite)
+	// needsSockets is set if single packets matter, which the model does not have.
+	needsSockets bool
+	run          func(*lineSite)
+}
+
+func (c lineCase) stream() testStream {
+	if c.isRadio {
+		return radioStream
+	}
+	return plainStream
 }
 
 var lineCases = []lineCase{
@@ -142,6 +152,25 @@ var lineCases = []lineCase{
 			s.t.Errorf("%d viewers play, want at least 3 and a filling line: %+v", len(playing), line)
 		}
 	}},
+	{name: "a crowd of listeners", speed: 0.64, isRadio: true, isQuick: true, needsSockets: true, run: func(s *lineSite) {
+		for range 10 {
+			s.join(linkOf(100), pushPlayer)
+		}
+		began := time.Now()
+		for s.Status().Line.Speed == 0 && time.Since(began) < time.Minute {
+			s.run(250 * time.Millisecond)
+		}
+		s.t.Logf("the line is measured after %v", time.Since(began).Round(time.Second))
+		s.wantSpeed(0.64)
+	}},
+	{name: "listeners on slow links", speed: 1000, isRadio: true, run: func(s *lineSite) {
+		s.joinAll(0.04, 0.06, 0.06, 0.08, 0.1, 0.1)
+		for range 4 {
+			s.join(ownLink{rate: 0.1 * mbit, roundTrip: 200 * time.Millisecond, loss: 0.05}, pushPlayer)
+		}
+		s.run(time.Minute)
+		s.wantRoom()
+	}},
 }
 
 // wantRoom checks that nobody is limited, before and after good links join.
@@ -182,9 +211,9 @@ func (s *lineSite) wantProtection(length time.Duration, viewers ...client) {
 func (s *lineSite) wantSpeed(mbits float64) {
 	s.t.Helper()
 	got := float64(s.Status().Line.Speed) / mbit
-	s.t.Logf("the line measures %.1f Mbit/s", got)
+	s.t.Logf("the line measures %.2f Mbit/s", got)
 	if got < 0.85*mbits || got > 1.15*mbits {
-		s.t.Errorf("want %.1f Mbit/s: %+v", mbits, s.meter.Reading())
+		s.t.Errorf("want %.2f Mbit/s: %+v", mbits, s.meter.Reading())
 	}
 }
 
@@ -207,9 +236,12 @@ func (s *lineSite) wantRecovery() {
 
 func TestLineCasesInModel(t *testing.T) {
 	for _, c := range lineCases {
+		if c.needsSockets {
+			continue
+		}
 		t.Run(c.name, func(t *testing.T) {
 			synctest.Test(t, func(t *testing.T) {
-				s, stop := newLineSite(t, plainStream)
+				s, stop := newLineSite(t, c.stream())
 				defer stop()
 				s.lineNetwork = newModelNetwork(s, rand.New(rand.NewPCG(1, 0)))
 				s.setSpeed(c.speed * mbit)

@@ -69,6 +69,9 @@ type testStream struct {
 // plainStream has 2 Mbit/s, with a keyframe of 90 kB.
 var plainStream = testStream{bitRate: 2 * mbit, keyframeShare: 0.18, levels: []float64{1}}
 
+// radioStream has 128 kbit/s of audio.
+var radioStream = testStream{bitRate: 128_000, levels: []float64{1}}
+
 // randomStream has a bit rate that varies by up to the given fraction.
 func randomStream(random *rand.Rand, variation float64) testStream {
 	s := testStream{bitRate: logUniform(random, 0.5, 6) * mbit, keyframeShare: uniform(random, 0.1, 0.4)}

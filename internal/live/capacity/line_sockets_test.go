@@ -48,7 +48,7 @@ func TestLineCasesWithSockets(t *testing.T) {
 				slots <- struct{}{}
 				defer func() { <-slots }()
 				t.Run(controller+"/"+c.name, func(t *testing.T) {
-					s, stop := newLineSite(t, plainStream)
+					s, stop := newLineSite(t, c.stream())
 					defer stop()
 					s.lineNetwork = newSocketNetwork(t, s, controller == "BBR")
 					s.setSpeed(c.speed * mbit)

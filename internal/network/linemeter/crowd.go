@@ -6,10 +6,12 @@ import (
 )
 
 const (
-	// The history is cut into blocks of blockSamples samples, and each block is compared with the
-	// one before.
-	blockSamples = 4
-	comparisons  = historyLength/blockSamples - 1
+	// The latest samples are cut into blocks, and each block is compared with the one before. Short
+	// blocks give a result soonest. At low bit rates, only longer ones show a change that is larger
+	// than a packet, so the length is doubled from minBlockSamples to maxBlockSamples.
+	comparisons     = 15
+	minBlockSamples = 4
+	maxBlockSamples = historyLength / (comparisons + 1)
 	// A comparison is balanced if the viewers' changes of rate cancel out: their sum is at most
 	// maxImbalance of their root sum square. On independent links, that happens in a quarter of the
 	// comparisons. Viewers count as competing if at least minBalanced comparisons are balanced,
@@ -45,13 +47,23 @@ func (a audience) isCompeting(t *timeline, viewerBitRate int64) bool {
 	if a.contradicts(behind) {
 		return false // too many other viewers are doing well
 	}
+	for samples := minBlockSamples; samples <= maxBlockSamples; samples *= 2 {
+		if a.countBalanced(t, samples) >= minBalanced {
+			return true
+		}
+	}
+	return false
+}
+
+// countBalanced returns the number of balanced comparisons between blocks of the given length.
+func (a audience) countBalanced(t *timeline, samples int) int {
 	balanced := 0
-	for block := range comparisons {
-		if a.isBalanced(t, block) {
+	for i := range comparisons {
+		if a.isBalanced(t, block{age: i * samples, samples: samples}) {
 			balanced++
 		}
 	}
-	return balanced >= minBalanced
+	return balanced
 }
 
 // disturbsWitnesses reports whether the data of several witnesses also waits in a queue, even if
@@ -68,14 +80,15 @@ func (a audience) disturbsWitnesses() bool {
 	return disturbed >= minStarved-1
 }
 
-// isBalanced reports whether some viewers gained what others lost, from one block to the next.
-func (a audience) isBalanced(t *timeline, block int) bool {
+// isBalanced reports whether some viewers gained what others lost, between a block and the one
+// before it.
+func (a audience) isBalanced(t *timeline, b block) bool {
 	var sum, squares float64
 	var duration time.Duration
 	for _, v := range a {
 		var before, after float64
-		before, _ = blockRate(t, &v.history, block+1)
-		after, duration = blockRate(t, &v.history, block)
+		before, _ = b.previous().rate(t, &v.history)
+		after, duration = b.rate(t, &v.history)
 		sum += after - before
 		squares += (after - before) * (after - before)
 	}
@@ -83,10 +96,18 @@ func (a audience) isBalanced(t *timeline, block int) bool {
 	return squares > float64(len(a))*noise*noise && math.Abs(sum) <= maxImbalance*math.Sqrt(squares)
 }
 
-// blockRate returns the bit rate and the duration of a block. The latest one has the number 0.
-func blockRate(t *timeline, h *history, block int) (rate float64, duration time.Duration) {
+// block is a series of consecutive samples.
+type block struct {
+	age     int // of its latest sample
+	samples int
+}
+
+func (b block) previous() block { return block{age: b.age + b.samples, samples: b.samples} }
+
+// rate returns a history's bit rate during the block, and the block's duration.
+func (b block) rate(t *timeline, h *history) (rate float64, duration time.Duration) {
 	var bytes int64
-	for age := block * blockSamples; age < (block+1)*blockSamples; age++ {
+	for age := b.age; age < b.age+b.samples; age++ {
 		bytes += h[t.index(age)].bytes
 		duration += t.durations[t.index(age)]
 	}

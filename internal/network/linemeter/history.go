@@ -3,8 +3,8 @@ package linemeter
 import "time"
 
 const (
-	// historyLength is the number of samples that are kept, about 9 s of them.
-	historyLength = 64
+	// historyLength is the number of samples that are kept, about 38 s of them.
+	historyLength = 256
 	// minWindowSamples applies if so many sockets are open that samples are rare.
 	minWindowSamples = 3
 )
