@@ -6,6 +6,7 @@ package acceptance
 
 import (
 	"bytes"
+	"errors"
 	"fmt"
 	"iter"
 	"net/http"
@@ -18,6 +19,7 @@ import (
 	"time"
 
 	"shoal/internal/simulate/encoder"
+	"shoal/internal/storage/recording"
 	"shoal/internal/sys/health"
 	"shoal/internal/testkit/assert"
 	"shoal/internal/testkit/browser"
@@ -289,6 +291,43 @@ func TestRecordedLanguage(t *testing.T) {
 	}
 	h.mustCall(http.MethodDelete, "/api/v1/shoal/videos/"+first+"/languages/fr", nil, nil)
 	h.waitFor("the files are erased", func() bool { return len(h.recordedFiles("lang*"))+len(other.recordedFiles("lang*")) == 0 })
+}
+
+// TestLanguageOutlivesIngestNode loses the only node that records a language, for good.
+func TestLanguageOutlivesIngestNode(t *testing.T) {
+	testenv.SoakOnly(t)
+	parallel(t, 200*time.Second)
+	c := startCluster(t, 3, node.Options{})
+	owner := logInAsRoot(t, c.nodes[0])
+	at := func(i int) *site { return &site{T: t, Account: owner.At(c.nodes[i]), node: c.nodes[i]} }
+	v, in := owner.createLive("Keynote", nil)
+	key := owner.saveLanguage(v.UUID, map[string]any{"code": "fr", "record": true})
+	c.awaitConverged()
+
+	var pulses interpretedPulses
+	speech := pulses.interpreter(t)
+	pulses.publish(t, in.address())
+	owner.awaitRecorded(v.UUID, 2)
+	runPublisher(t, &encoder.Publisher{URL: c.nodes[0].Server() + "/" + key, Source: speech})
+	owner.awaitInterpreterRecorded(v.UUID)
+	time.Sleep(recording.LanguageRunDuration + 40*time.Second)
+	c.kill(0)
+
+	survivor := at(c.leader())
+	eventually.NoError(t, "the broadcast ends", func() error {
+		return survivor.Call(waitContext(t), http.MethodPost, "/api/v1/shoal/studio/"+v.UUID+"/end", nil, nil)
+	})
+	survivor.awaitDownload(v.UUID)
+	eventually.NoError(t, "the replay has the language", func() error {
+		if len(survivor.replayLanguages(v.UUID)) == 0 {
+			return errors.New("it has none")
+		}
+		return nil
+	})
+	beeps := speakersIn(t, survivor.node.URL("/download/web-videos/"+v.UUID+"-90.mp4"))
+	if got, want := strings.Count(beeps, "i"), int(recording.LanguageRunDuration.Seconds())-4; got < want {
+		t.Errorf("the replay has %d s of the interpreter, want at least %d", got, want)
+	}
 }
 
 // TestRecordedLanguagePages plays an organizer who records a language and later deletes it, its

@@ -53,6 +53,22 @@ func (r Recorder) Backfill(ctx context.Context, session, node string, endSegment
 	return r.Replicas.Backfill(ctx, session, node, endSegment)
 }
 
+// BackfillLanguages copies a stream's recorded languages from the node that ingests it. It implements
+// broadcast.Backfiller.
+func (r Recorder) BackfillLanguages(ctx context.Context, id media.LiveID, session, owner string) error {
+	if r.Languages == nil {
+		return nil
+	}
+	recorded, err := r.Languages.opts.Store.Recorded(ctx, id)
+	if err != nil {
+		return err
+	}
+	if len(recorded) == 0 {
+		return nil
+	}
+	return r.Replicas.BackfillLanguages(ctx, session, owner)
+}
+
 // Join merges the recording of session src into the recording of session dst. It implements
 // broadcast.Joiner.
 func (r Recorder) Join(ctx context.Context, src, dst string) error {

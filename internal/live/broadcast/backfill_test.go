@@ -16,7 +16,8 @@ import (
 // attempt.
 type backfillRecorder struct {
 	*recorder
-	requests []string
+	requests         []string
+	languageRequests []string
 }
 
 func (c *backfillRecorder) Backfill(_ context.Context, session, node string, before uint64) error {
@@ -27,6 +28,29 @@ func (c *backfillRecorder) Backfill(_ context.Context, session, node string, bef
 		return errors.New("it is not there yet")
 	}
 	return nil
+}
+
+func (c *backfillRecorder) BackfillLanguages(_ context.Context, _ media.LiveID, session, owner string) error {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	c.languageRequests = append(c.languageRequests, session+" of "+owner)
+	return errors.New("a failure must not end the attempts")
+}
+
+func TestShadowKeepsCopyingLanguages(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		c := &backfillRecorder{recorder: &recorder{}}
+		h := newClusterFixture(t, func(o *Options) { o.Recorder = c })
+		h.openRemote()
+		h.hub.Open(id, media.Position{Segment: 50})
+		h.cluster.set(func() { h.cluster.owner.Shadow = "a" })
+		time.Sleep(5 * languageBackfillInterval / 2)
+		c.mu.Lock()
+		defer c.mu.Unlock()
+		if want := slices.Repeat([]string{"s of b"}, 3); !slices.Equal(c.languageRequests, want) {
+			t.Errorf("requests = %q; want %q", c.languageRequests, want)
+		}
+	})
 }
 
 func TestLateShadowFetchesStart(t *testing.T) {

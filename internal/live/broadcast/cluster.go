@@ -118,6 +118,9 @@ type Backfiller interface {
 	// sequence number, from another node that is also recording the broadcast. The caller retries
 	// after an error.
 	Backfill(ctx context.Context, session, node string, before uint64) error
+	// BackfillLanguages copies what the stream's owner has recorded of its interpreters, whom no other
+	// node records. The caller repeats it for as long as the recording runs.
+	BackfillLanguages(ctx context.Context, id media.LiveID, session, owner string) error
 }
 
 // Error implements error.

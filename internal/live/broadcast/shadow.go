@@ -8,6 +8,9 @@ import (
 	"shoal/internal/media"
 )
 
+// languageBackfillInterval is the interval at which a shadow copies the owner's recorded languages.
+const languageBackfillInterval = 30 * time.Second
+
 // shadowState tracks another node's stream for which this node is the shadow (backup node).
 type shadowState struct {
 	session   string
@@ -21,6 +24,7 @@ type shadowState struct {
 	backfilled   bool   // nothing needs to be fetched, unless there are more gaps than filledGaps
 	backfilling  bool   // a fetch is running
 	lastAttempt  time.Time
+	languagesAt  time.Time // when the languages were last copied
 }
 
 // shadowStream relays and records another node's stream, so that its window, sequence numbers and
@@ -46,6 +50,7 @@ func (l *Lives) shadowStream(ctx context.Context, open *OpenBroadcast, owner str
 	l.mu.Unlock()
 	if isRecording {
 		l.backfill(shadow, open.Session, owner, previous.recording.Progress().Gaps)
+		l.backfillLanguages(shadow, open, owner)
 		return
 	}
 	// Do not start a second recording while the stream's actor on this node may still have one.
@@ -122,6 +127,33 @@ func (l *Lives) backfill(shadow *shadowState, session, owner string, gaps int) {
 		if shadow.session == session && shadow.firstSegment == from {
 			shadow.backfilled, shadow.filledGaps = err == nil, gaps
 		}
+	})
+}
+
+// backfillLanguages copies the owner's recorded languages in the background, if that is due.
+func (l *Lives) backfillLanguages(shadow *shadowState, open *OpenBroadcast, owner string) {
+	backfiller, canBackfill := l.Recorder.(Backfiller)
+	if !canBackfill {
+		return
+	}
+	l.mu.Lock()
+	isDue := !shadow.backfilling && time.Since(shadow.languagesAt) >= languageBackfillInterval
+	if isDue {
+		shadow.backfilling, shadow.languagesAt = true, time.Now()
+	}
+	l.mu.Unlock()
+	if !isDue {
+		return
+	}
+	id, session := open.Live.ID, open.Session
+	l.goBackground(func(ctx context.Context) {
+		err := backfiller.BackfillLanguages(ctx, id, session, owner)
+		if err != nil && ctx.Err() == nil {
+			l.Log.Debug("cannot fetch recorded languages yet", "session", session, "node", owner, "error", err)
+		}
+		l.mu.Lock()
+		defer l.mu.Unlock()
+		shadow.backfilling = false
 	})
 }
 

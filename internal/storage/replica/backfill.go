@@ -9,6 +9,7 @@ import (
 	"slices"
 	"time"
 
+	"shoal/internal/media"
 	"shoal/internal/storage/recording"
 )
 
@@ -47,6 +48,75 @@ func (m *Manager) Backfill(ctx context.Context, session, node string, joinedAt u
 		return err
 	}
 	merge := missedPieces(local, remote, firstRecorded)
+	if merge.Empty() {
+		return nil
+	}
+	if err := m.addPieces(ctx, conn, session, &merge); err != nil {
+		return fmt.Errorf("fetch missing parts of recording %s: %w", session, err)
+	}
+	m.metrics.merged.Inc()
+	m.log.Info("fetched missing parts of active recording from another node", "session", session, "bytes", merge.Bytes())
+	return nil
+}
+
+// BackfillLanguages copies the finished runs of a running recording's languages from the given node.
+// Only a stream's ingest node records them, so they would otherwise be lost with that node.
+func (m *Manager) BackfillLanguages(ctx context.Context, session, node string) error {
+	release, ok := m.reserveBackfill(session)
+	if !ok {
+		return errNoLocalData // another Backfill is running
+	}
+	defer release()
+	local, err := m.listings(session)
+	if err != nil {
+		return fmt.Errorf("read recording %s: %w", session, err)
+	}
+	if len(local) == 0 {
+		return errNoLocalData
+	}
+	conn, err := m.dial(ctx, node)
+	if err != nil {
+		return err
+	}
+	defer conn.close()
+	outline, err := conn.outline(request{Type: requestOutline, Session: session, Growing: true})
+	if err != nil {
+		return err
+	}
+	remote, err := conn.listingsFor(session, finishedLanguageRuns(outline), local)
+	if err != nil {
+		return err
+	}
+	// The recording is still being written, so no run may be cut.
+	merge := recording.MergePlan{Pieces: recording.PlanMerge(local, remote).Pieces}
+	if merge.Empty() {
+		return nil
+	}
+	if err := m.addPieces(ctx, conn, session, &merge); err != nil {
+		return fmt.Errorf("fetch languages of recording %s: %w", session, err)
+	}
+	return nil
+}
+
+// finishedLanguageRuns returns the runs of languages, except for each language's last one. That run
+// is still growing, so it would be copied in ever new pieces, and its index at each attempt.
+func finishedLanguageRuns(outline []runOutline) (finished []runOutline) {
+	latest := map[media.RenditionID]runOutline{}
+	for _, run := range outline { // a rendition's runs are in order
+		name, ok := recording.ParseName(run.Run)
+		if !ok || !recording.IsLanguage(name.Rendition) {
+			continue
+		}
+		if previous, ok := latest[name.Rendition]; ok {
+			finished = append(finished, previous)
+		}
+		latest[name.Rendition] = run
+	}
+	return finished
+}
+
+// addPieces fetches a merge's pieces into a running recording.
+func (m *Manager) addPieces(ctx context.Context, conn *peer, session string, merge *recording.MergePlan) error {
 	if free, isDiskUsable := m.store.Free(); !isDiskUsable || free < merge.Bytes()+diskReserve {
 		return errNoSpace
 	}
@@ -58,14 +128,9 @@ func (m *Manager) Backfill(ctx context.Context, session, node string, joinedAt u
 	deadline := m.now().Add(backfillTimeout)
 	for i := range merge.Pieces {
 		if err := m.fetchPiece(ctx, conn, session, dir, staging, &merge.Pieces[i], deadline); err != nil {
-			return fmt.Errorf("fetch missing parts of recording %s: %w", session, err)
+			return err
 		}
 	}
-	if merge.Empty() {
-		return nil
-	}
-	m.metrics.merged.Inc()
-	m.log.Info("fetched missing parts of active recording from another node", "session", session, "bytes", merge.Bytes())
 	return m.store.RemoveStaging(session)
 }
 

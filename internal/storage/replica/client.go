@@ -115,7 +115,15 @@ func (p *peer) listings(session string, local []recording.Listing) ([]recording.
 
 // listingsOf is like listings, with a custom outline request.
 func (p *peer) listingsOf(r request, local []recording.Listing) ([]recording.Listing, error) {
-	session := r.Session
+	remote, err := p.outline(r)
+	if err != nil {
+		return nil, err
+	}
+	return p.listingsFor(r.Session, remote, local)
+}
+
+// outline sends an outline request.
+func (p *peer) outline(r request) ([]runOutline, error) {
 	remote, err := requestJSON[[]runOutline](p, r, maxOutline)
 	if err != nil {
 		return nil, err
@@ -123,6 +131,11 @@ func (p *peer) listingsOf(r request, local []recording.Listing) ([]recording.Lis
 	if len(remote) > maxRuns {
 		return nil, fmt.Errorf("too many runs (%d) from node %s: %w", len(remote), p.node, errBadResponse)
 	}
+	return remote, nil
+}
+
+// listingsFor returns the listings of some of the peer's runs. It reuses those in local that match.
+func (p *peer) listingsFor(session string, remote []runOutline, local []recording.Listing) ([]recording.Listing, error) {
 	outlines := outlineOf(local)
 	all := make([]recording.Listing, 0, len(remote))
 	for _, o := range remote {

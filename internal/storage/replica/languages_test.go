@@ -28,9 +28,9 @@ func (d deletedLanguages) IsDeleted(session string, id media.RenditionID) bool {
 var french, german = recording.LanguageID("fr"), recording.LanguageID("de")
 
 // recordLanguages adds two languages to a recording. Replication does not look at their tracks.
-func (c *cluster) recordLanguages(n *node, session string) {
+func (c *cluster) recordLanguages(n *node, session string, epoch uint64) {
 	dir := must(n.store.Begin(session))(c.t)
-	all := clip(c.t, 7)
+	all := clip(c.t, epoch)
 	for _, id := range []media.RenditionID{french, german} {
 		run := recording.RunOf(media.Main, all[0])
 		run.Rendition = id
@@ -57,13 +57,46 @@ func expectLanguages(t *testing.T, place, files string, want ...media.RenditionI
 	}
 }
 
+// A standby copies each run of a language once it is finished, and the last one after the end.
+func TestBackfillLanguages(t *testing.T) {
+	c := newCluster(t, "a", "b")
+	ingest, standby, live := c.nodes["a"], c.nodes["b"], c.begin()
+	expectRuns := func(when string, want int) {
+		t.Helper()
+		rec := must(standby.store.Open(live.session))(t)
+		for _, id := range []media.RenditionID{french, german} {
+			if got := len(rec.Runs(id)); got != want {
+				t.Errorf("%s, the standby has %d runs of %s, want %d", when, got, id, want)
+			}
+		}
+	}
+	for i, epoch := range []uint64{5, 6, 7} {
+		c.record(ingest, live.session, epoch, 0, length)
+		c.record(standby, live.session, epoch, 0, length-1) // it lags behind
+		c.recordLanguages(ingest, live.session, epoch)
+		must(ingest.store.Begin(live.session))(t)
+		must(standby.store.Begin(live.session))(t)
+		for range 2 { // the second time there is nothing to fetch
+			assert.NoError(t, standby.BackfillLanguages(t.Context(), live.session, "a"))
+		}
+		expectRuns("while recording", i)
+	}
+	if got := c.segmentsOn(standby, live.session); len(got) != 3*(length-1) {
+		t.Errorf("the main rendition has changed: %v", got)
+	}
+	assert.NoError(t, errors.Join(ingest.store.MarkFinished(live.session), standby.store.MarkFinished(live.session)))
+	c.end(live, 6*length*time.Second)
+	c.rounds(3)
+	expectRuns("after the end", 3)
+}
+
 // TestDeletedLanguageLeavesReplicas deletes a language while one of its holders is off.
 func TestDeletedLanguageLeavesReplicas(t *testing.T) {
 	c := newCluster(t, "a", "b")
 	b := c.begin()
 	c.record(c.nodes["a"], b.session, 7, 0, length)
 	c.record(c.nodes["b"], b.session, 7, 0, length) // a standby records no languages
-	c.recordLanguages(c.nodes["a"], b.session)
+	c.recordLanguages(c.nodes["a"], b.session, 7)
 	c.end(b, 2*length*time.Second)
 	c.rounds(3)
 	expectLanguages(t, "the standby", c.filesOn("b", b.session), french, german)
@@ -89,7 +122,7 @@ func TestDeletedLanguageLeavesBucket(t *testing.T) {
 	a := newArchiveCluster(t, "a")
 	b := a.begin()
 	a.record(a.nodes["a"], b.session, 7, 0, length)
-	a.recordLanguages(a.nodes["a"], b.session)
+	a.recordLanguages(a.nodes["a"], b.session, 7)
 	a.end(b, 2*length*time.Second)
 	a.settle(2)
 	expectLanguages(t, "the bucket", a.stored(""), french, german)

@@ -217,6 +217,26 @@ func TestDriftingInterpreterStaysInSync(t *testing.T) {
 	}
 }
 
+// Other nodes copy only finished runs, so a long language must not be one run.
+func TestLongLanguageHasSeveralRuns(t *testing.T) {
+	rec := record(t, func(r *room, running *sync.WaitGroup) {
+		running.Go(func() { r.booth.send(132, frameDuration) })
+		time.Sleep(time.Second)
+		r.floor.send(130, frameDuration)
+	})
+	if got := checkSync(t, rec); got != "booth" {
+		t.Errorf("the turns are %q", got)
+	}
+	if runs := rec.Runs(french); len(runs) != 3 {
+		t.Errorf("260 s are recorded as %d runs, want 3", len(runs))
+	}
+	languages, err := rec.Languages()
+	assert.NoError(t, err)
+	if got := fmt.Sprint(languages); got != "[{lang6672 Cabine [{0s 4m20s}]}]" {
+		t.Errorf("the languages are %s", got)
+	}
+}
+
 func TestBreakAndUnrecordedTalkAreLeftOut(t *testing.T) {
 	rec := record(t, func(r *room, running *sync.WaitGroup) {
 		running.Go(func() { r.booth.send(25, frameDuration) })
