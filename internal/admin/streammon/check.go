@@ -1,7 +1,6 @@
 package streammon
 
 import (
-	"cmp"
 	"context"
 	"slices"
 	"strings"
@@ -76,17 +75,31 @@ const sourceCheck = "source"
 // observeSources returns one result for each stream that has a broadcast or a rehearsal on this
 // node. A rehearsal is reported under the ID of its stream.
 func (m *Monitor) observeSources(context.Context) ([]health.Result, error) {
+	return m.withSilentSources(judgeSources(m.o.Lives.Local(), m.o.Lives.IsPaused)), nil
+}
+
+// judgeSources returns each stream's result, whatever the order of the broadcasts and rehearsals.
+func judgeSources(open []broadcast.Status, isPaused func(media.LiveID) bool) map[media.LiveID]health.Result {
 	results := map[media.LiveID]health.Result{}
-	for _, s := range m.o.Lives.Local() {
-		if s.RehearsalOf == "" && !m.o.Lives.IsPaused(s.ID) {
+	isOnAir := map[media.LiveID]bool{}
+	for _, s := range open {
+		switch {
+		case s.RehearsalOf != "":
+		case isPaused(s.ID):
+			results[s.ID] = health.NotDue(string(s.ID))
+		default:
 			results[s.ID] = speech.Annotate(sourceResult(&s), &s)
+			isOnAir[s.ID] = s.State == broadcast.Running
+		}
+	}
+	// The encoder feeds a rehearsal before Go live, during a break, and until its next keyframe after
+	// either. Nobody watches it then, so its faults raise no alert.
+	for _, s := range open {
+		id := s.RehearsalOf
+		if id == "" || isOnAir[id] {
 			continue
 		}
-		// Nobody watches a rehearsal or the encoder during a break, so their faults raise no alert.
-		id := cmp.Or(s.RehearsalOf, s.ID)
-		// A running rehearsal decides its stream's result. A paused stream or a stopped rehearsal
-		// only gets a NotDue result, and only if the stream has no other.
-		if s.RehearsalOf != "" && s.State == broadcast.Running {
+		if s.State == broadcast.Running {
 			r := sourceResult(&s)
 			r.Subject, r.Quiet = string(id), true
 			results[id] = r
@@ -94,7 +107,7 @@ func (m *Monitor) observeSources(context.Context) ([]health.Result, error) {
 			results[id] = health.NotDue(string(id))
 		}
 	}
-	return m.withSilentSources(results), nil
+	return results
 }
 
 // withSilentSources lists the results, and replaces those of the streams that are silent or have lost
@@ -127,6 +140,9 @@ func (m *Monitor) withSilentSources(results map[media.LiveID]health.Result) (all
 // has stopped cleanly, are left to the stream's owner.
 func sourceResult(s *broadcast.Status) health.Result {
 	id := string(s.ID)
+	if s.HandsOver {
+		return health.Pending(id)
+	}
 	// The source is gone, or the fallback video plays in its place, which is only a warning. A
 	// fallback that plays a station's schedule is intended, and is no problem. The result is Quiet
 	// (it raises no alert), unless withSilentSources replaces it.
