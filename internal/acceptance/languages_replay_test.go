@@ -152,6 +152,20 @@ func expectSpeakers(t *testing.T, url, prefix, suffix string, cuts int) {
 	}
 }
 
+// expectNoFiller checks that a download's second audio track has no packets of inserted silence in a
+// period. They are much smaller than those that ffmpeg encodes.
+func expectNoFiller(t *testing.T, url string, from, to time.Duration) {
+	t.Helper()
+	interval := fmt.Sprintf("%v%%%v", from.Seconds(), to.Seconds())
+	out, err := testenv.Command(t, "ffprobe", "-v", "error", "-select_streams", "a:1", "-read_intervals", interval,
+		"-show_entries", "packet=size", "-of", "default=nw=1:nk=1", url).Output()
+	assert.NoError(t, err)
+	sizes := strings.Fields(string(out))
+	if len(sizes) == 0 || slices.Contains(sizes, fmt.Sprint(len(silentOpus))) {
+		t.Errorf("the language has gaps between %v and %v; its packets have the sizes %v", from, to, sizes)
+	}
+}
+
 func (h *site) recordedFiles(pattern string) []string {
 	files, err := filepath.Glob(filepath.Join(h.node.Data, "recordings", "*", pattern))
 	assert.NoError(h.T, err)
@@ -243,6 +257,7 @@ func TestRecordedLanguage(t *testing.T) {
 	}
 	expectSpeakers(t, download(h, first), "ooo", "iii", 4)
 	expectSpeakers(t, download(h, last), "ooo", "iii", 3)
+	expectNoFiller(t, download(h, last), time.Second, 6*time.Second)
 	// Replicas may divide the same media into different files, so count the recordings.
 	eventually.NoError(t, "the other node has the language of both replays", func() error {
 		files, recordings := other.recordedFiles("lang*.mp4"), map[string]bool{}

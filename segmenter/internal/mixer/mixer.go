@@ -239,10 +239,15 @@ func (m *Mixer) mixSegment(ctx context.Context, w *live.Window, s *media.Segment
 		}
 		needsOriginal = needsOriginal || t.lacksInterpreter(s, t.interpreterFrames(s, zero, m.withheldUntil))
 	}
+	needsOriginal = needsOriginal && !s.Unrecorded
+	mayWait := !isFlushing && now.Sub(end) < maxWait
+	if needsOriginal && mayWait && !hasLookahead(w, s) {
+		return false
+	}
 	var original frames
 	var originalErr error
 	hasOriginal := true
-	if needsOriginal && !s.Unrecorded {
+	if needsOriginal {
 		original, hasOriginal, originalErr = m.original.framesOf(ctx, w, s, now)
 	} else {
 		m.original.stop()

@@ -52,6 +52,13 @@ func (o *original) framesOf(ctx context.Context, w *live.Window, s *media.Segmen
 	return nil, true, o.err
 }
 
+// hasLookahead reports whether enough media follows a segment for ffmpeg to release that segment's
+// last packets. Without it, the original would have a short gap at the end of the segment.
+func hasLookahead(w *live.Window, s *media.Segment) bool {
+	next := w.Segment(s.Number + 1)
+	return next != nil && (next.Complete || next.Duration >= margin+maxHeldBack)
+}
+
 // feed passes new audio to a running conversion.
 func (o *original) feed(w *live.Window) {
 	if o.conversion != nil {
