@@ -4,7 +4,6 @@ import (
 	"time"
 
 	"shoal/internal/media"
-	"shoal/internal/storage/recording"
 )
 
 // Config holds a recorder's options. The zero value records everything in the stream.
@@ -76,13 +75,11 @@ func (c *Config) omits(s *media.Segment) bool {
 // is split so that its oldest run can be deleted.
 const rewindRuns = 6
 
-// runDuration returns the duration after which a rendition starts a new run, or 0 for no limit.
-func (c *Config) runDuration(id media.RenditionID) time.Duration {
-	if c.Keep > 0 {
-		return max(c.Keep/rewindRuns, 30*time.Second)
+// runDuration returns the duration after which a new run is started, or 0 for no limit if Keep is
+// not set.
+func (c *Config) runDuration() time.Duration {
+	if c.Keep <= 0 {
+		return 0
 	}
-	if recording.IsLanguage(id) {
-		return recording.LanguageRunDuration
-	}
-	return 0
+	return max(c.Keep/rewindRuns, 30*time.Second)
 }

@@ -307,7 +307,7 @@ func (rw *renditionWriter) ensureRun(s *media.Segment) error {
 
 // continuesRun reports whether a new segment can be appended to the open run.
 func (rw *renditionWriter) continuesRun(s *media.Segment) bool {
-	runDuration := rw.cfg.runDuration(rw.id)
+	runDuration := rw.cfg.runDuration()
 	full := runDuration > 0 && rw.w.Duration() >= runDuration
 	return rw.init == s.Init && !rw.hasGap && !full && rw.w.NextNumber() == s.Number
 }

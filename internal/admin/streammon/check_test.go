@@ -16,10 +16,10 @@ func TestSourceDuringHandOver(t *testing.T) {
 	stream := func(state broadcast.State) broadcast.Status {
 		return broadcast.Status{Live: broadcast.Live{ID: id}, State: state, Info: live.Info{Updated: time.Now()}}
 	}
-	rehearsal := func(state broadcast.State) broadcast.Status {
-		s := stream(state)
-		s.ID, s.RehearsalOf = "rehearsal", id
-		return s
+	withRehearsal := func(state broadcast.State) []broadcast.Status {
+		rehearsal := stream(state)
+		rehearsal.ID, rehearsal.RehearsalOf = "rehearsal", id
+		return []broadcast.Status{stream(broadcast.Interrupted), rehearsal}
 	}
 	handingOver := stream(broadcast.Interrupted)
 	handingOver.HandsOver = true
@@ -29,9 +29,9 @@ func TestSourceDuringHandOver(t *testing.T) {
 		isPaused bool
 		want     health.State
 	}{
-		{name: "a break", open: []broadcast.Status{stream(broadcast.Interrupted), rehearsal(broadcast.Running)}, isPaused: true, want: health.Good},
-		{name: "a break has just ended", open: []broadcast.Status{stream(broadcast.Interrupted), rehearsal(broadcast.Running)}, want: health.Good},
-		{name: "the encoder has left", open: []broadcast.Status{stream(broadcast.Interrupted), rehearsal(broadcast.Interrupted)}, want: health.Bad},
+		{name: "a break", open: withRehearsal(broadcast.Running), isPaused: true, want: health.Good},
+		{name: "a break has just ended", open: withRehearsal(broadcast.Running), want: health.Good},
+		{name: "the encoder has left", open: withRehearsal(broadcast.Interrupted), want: health.Bad},
 		{name: "one source replaces another", open: []broadcast.Status{handingOver}, want: health.Unknown},
 	} {
 		for range 2 {

@@ -20,10 +20,6 @@ import (
 
 const languagePrefix = "lang"
 
-// LanguageRunDuration is the duration after which a recorder starts a new run of a language. Only the
-// ingest node records a language, and another node can copy a run once it is finished.
-const LanguageRunDuration = 2 * time.Minute
-
 // LanguageID returns the rendition of a language tag. The tag is encoded, because a rendition's ID
 // has no dashes, and some disks ignore the case of file names.
 func LanguageID(code string) media.RenditionID {

@@ -117,7 +117,7 @@ func (d Day) writeLanguage(tb testing.TB, dir string, l Language) {
 			language.Interpreted = language.Interpreted || d.IsInterpreted(l, second)
 		}
 		// A run (a set of files) is either interpreted or not, so a change starts a new run.
-		if w != nil && (w.Run().Language != language || w.Duration() >= recording.LanguageRunDuration) {
+		if w != nil && w.Run().Language != language {
 			assert.NoError(tb, w.Close())
 			w = nil
 		}
