@@ -45,10 +45,11 @@ func (n *streams) newLanguageRecorder(store *languages.Store) *replay.Languages 
 		return n.relay.Request(id)
 	}
 	return replay.NewLanguages(replay.LanguageOptions{
-		Store:   store,
-		Find:    find,
-		IsLocal: func(id media.LiveID) bool { return n.later.lives.Get().IsLocal(id) },
-		Sandbox: n.sandbox,
+		Store:            store,
+		Find:             find,
+		IsLocal:          func(id media.LiveID) bool { return n.later.lives.Get().IsLocal(id) },
+		InUnrecordedTalk: n.library.InUnrecordedTalk,
+		Sandbox:          n.sandbox,
 	})
 }
 

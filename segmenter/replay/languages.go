@@ -19,7 +19,9 @@ type LanguageOptions struct {
 	Find func(media.LiveID) (*live.Stream, bool)
 	// IsLocal reports whether this node ingests a stream.
 	IsLocal func(media.LiveID) bool
-	Sandbox *sandbox.Sandbox
+	// InUnrecordedTalk reports whether a stream is in a talk that must not be recorded.
+	InUnrecordedTalk func(media.LiveID) bool
+	Sandbox          *sandbox.Sandbox
 }
 
 // Languages adds interpreters' audio to the recordings of their streams. It implements
@@ -61,10 +63,11 @@ func (l *Languages) start(stream *live.Stream) *sharedMixer {
 	ctx, cancel := context.WithCancel(context.Background())
 	m := &sharedMixer{
 		Mixer: mixer.New(mixer.Options{
-			Parent:    stream,
-			Languages: func(ctx context.Context) ([]mixer.Language, error) { return l.recorded(ctx, stream.ID()) },
-			IsLocal:   func() bool { return l.opts.IsLocal(stream.ID()) },
-			Sandbox:   l.opts.Sandbox,
+			Parent:           stream,
+			Languages:        func(ctx context.Context) ([]mixer.Language, error) { return l.recorded(ctx, stream.ID()) },
+			IsLocal:          func() bool { return l.opts.IsLocal(stream.ID()) },
+			InUnrecordedTalk: func() bool { return l.opts.InUnrecordedTalk(stream.ID()) },
+			Sandbox:          l.opts.Sandbox,
 		}),
 		cancel: cancel,
 		done:   make(chan struct{}),

@@ -9,9 +9,9 @@
 // For each of the parent's segments, it builds a segment of gapless Opus with the same number and
 // times. An interpreter's packets are copied. Where there are none, it inserts the original audio, or
 // else silence. ffmpeg converts what is not Opus. A break has no segments, and an unrecorded segment
-// gets no media. After one, the interpreters stay left out for interpreterLag. Only the parent's
-// Unrecorded flags count. Those of an interpreter's stream cover its own whole segments, which reach
-// into the talk before.
+// gets no media. After an unrecorded talk, the interpreters stay left out for interpreterLag. The
+// Unrecorded flags of an interpreter's stream are ignored, because they cover its own whole segments,
+// which reach into the talk before.
 //
 // A "run" is the media that shares one media.Init, and so has one clock. Its "zero" is the wall-clock
 // time at which its media time 0 would have arrived here. The difference between two zeros converts
@@ -47,10 +47,6 @@ const (
 	// The recorder waits for them for at most flushTimeout.
 	flushWait    = time.Second
 	flushTimeout = 2 * time.Second
-
-	// interpreterLag is how far an interpreter may trail the speaker. For that long after an unrecorded
-	// talk, they may still be translating it, so the original audio takes their place.
-	interpreterLag = 10 * time.Second
 )
 
 // Language is a language that is to be recorded.
@@ -66,7 +62,10 @@ type Options struct {
 	Languages func(context.Context) ([]Language, error)
 	// IsLocal reports whether this node ingests the parent.
 	IsLocal func() bool
-	Sandbox *sandbox.Sandbox
+	// InUnrecordedTalk reports whether the parent is in a talk that must not be recorded. Such a talk
+	// can continue during a break, when the parent has no media to show it.
+	InUnrecordedTalk func() bool
+	Sandbox          *sandbox.Sandbox
 }
 
 // Status describes the recording of a language.
@@ -93,8 +92,7 @@ type Mixer struct {
 	plannedAt time.Time
 	isLocal   bool
 	next      uint64 // the first of the parent's segments that has not been mixed
-	// Interpreters' audio that arrives before withheldUntil may belong to an unrecorded talk.
-	withheldUntil time.Time
+	withheld  withheldPeriod
 
 	mu         sync.Mutex
 	windows    map[media.RenditionID]*live.Window
@@ -121,6 +119,10 @@ func New(o Options) *Mixer {
 func (m *Mixer) Run(ctx context.Context) {
 	defer m.original.stop()
 	defer m.setTracks(nil)
+	// An unrecorded talk may have ended just before the Mixer began.
+	if at := m.opts.Parent.LastUnrecorded(); !at.IsZero() {
+		m.withheld.extend(at)
+	}
 	for {
 		interval := planInterval
 		if m.poll(ctx, time.Now()) {
@@ -138,6 +140,9 @@ func (m *Mixer) Run(ctx context.Context) {
 func (m *Mixer) poll(ctx context.Context, now time.Time) (isMixing bool) {
 	if now.Sub(m.plannedAt) >= planInterval {
 		m.plan(ctx, now)
+	}
+	if m.opts.InUnrecordedTalk() {
+		m.withheld.extend(now)
 	}
 	w := m.opts.Parent.Window(media.Main)
 	if w != nil && len(m.tracks) > 0 {
@@ -205,13 +210,7 @@ func (m *Mixer) mixWindow(ctx context.Context, w *live.Window, now time.Time) {
 		if s.Number < m.next {
 			continue
 		}
-		if !s.Complete {
-			return
-		}
-		if s.Unrecorded {
-			m.withheldUntil = now.Add(interpreterLag)
-		}
-		if !m.mixSegment(ctx, w, s, now) {
+		if !s.Complete || !m.mixSegment(ctx, w, s, now) {
 			return
 		}
 		m.next = s.Number + 1
@@ -237,7 +236,7 @@ func (m *Mixer) mixSegment(ctx context.Context, w *live.Window, s *media.Segment
 		if awaitsInterpreter && !isFlushing {
 			return false
 		}
-		needsOriginal = needsOriginal || t.lacksInterpreter(s, t.interpreterFrames(s, zero, m.withheldUntil))
+		needsOriginal = needsOriginal || t.lacksInterpreter(s, t.interpreterFrames(s, zero, m.withheld))
 	}
 	needsOriginal = needsOriginal && !s.Unrecorded
 	mayWait := !isFlushing && now.Sub(end) < maxWait
@@ -259,7 +258,7 @@ func (m *Mixer) mixSegment(ctx context.Context, w *live.Window, s *media.Segment
 	for _, t := range m.tracks {
 		// A language gets no segments from before it was added.
 		if end.After(t.since) {
-			mixed := t.mix(s, t.interpreterFrames(s, zero, m.withheldUntil), original)
+			mixed := t.mix(s, t.interpreterFrames(s, zero, m.withheld), original)
 			m.publish(t.id, mixed, w.Retained()[0].Number, originalErr)
 		}
 	}
@@ -277,7 +276,7 @@ func (m *Mixer) publish(id media.RenditionID, s *media.Segment, oldest uint64, o
 	}
 	m.windows[id] = &live.Window{Rendition: id, Segments: append(segments, s)}
 	status := m.statuses[id]
-	status.WithheldUntil = m.withheldUntil
+	status.WithheldUntil = m.withheld.until
 	status.OriginalErr = nil
 	if !s.Init.Interpretation.Interpreted {
 		status.OriginalErr = originalErr

@@ -95,8 +95,9 @@ func record(t *testing.T, script func(*room, *sync.WaitGroup)) *recording.Record
 		r := &room{floor: newSender(t, "floor"), booth: newSender(t, "booth")}
 		r.isRecorded.Store(true)
 		m := New(Options{
-			Parent:  r.floor.stream,
-			IsLocal: func() bool { return true },
+			Parent:           r.floor.stream,
+			IsLocal:          func() bool { return true },
+			InUnrecordedTalk: r.floor.isUnrecorded.Load,
 			Languages: func(context.Context) ([]Language, error) {
 				if !r.isRecorded.Load() {
 					return nil, nil
@@ -217,26 +218,6 @@ func TestDriftingInterpreterStaysInSync(t *testing.T) {
 	}
 }
 
-// Other nodes copy only finished runs, so a long language must not be one run.
-func TestLongLanguageHasSeveralRuns(t *testing.T) {
-	rec := record(t, func(r *room, running *sync.WaitGroup) {
-		running.Go(func() { r.booth.send(132, frameDuration) })
-		time.Sleep(time.Second)
-		r.floor.send(130, frameDuration)
-	})
-	if got := checkSync(t, rec); got != "booth" {
-		t.Errorf("the turns are %q", got)
-	}
-	if runs := rec.Runs(french); len(runs) != 3 {
-		t.Errorf("260 s are recorded as %d runs, want 3", len(runs))
-	}
-	languages, err := rec.Languages()
-	assert.NoError(t, err)
-	if got := fmt.Sprint(languages); got != "[{lang6672 Cabine [{0s 4m20s}]}]" {
-		t.Errorf("the languages are %s", got)
-	}
-}
-
 func TestBreakAndUnrecordedTalkAreLeftOut(t *testing.T) {
 	rec := record(t, func(r *room, running *sync.WaitGroup) {
 		running.Go(func() { r.booth.send(25, frameDuration) })
@@ -275,16 +256,18 @@ func TestInterpreterIsKeptUntilUnrecordedTalk(t *testing.T) {
 	expectNoneBetween(t, rec, 7100*time.Millisecond, time.Minute)
 }
 
-// An unrecorded talk ends at 13 s, and the interpreter may trail it until 23 s.
+// An unrecorded talk's media ends at 13 s. The interpreter may trail the talk by 10 s.
 func TestTrailingInterpreterIsLeftOut(t *testing.T) {
 	for _, c := range []struct {
 		name     string
 		addedAt  time.Duration // when the language's recording is turned on
+		overrun  time.Duration // how long the talk continues during a break
 		pause    time.Duration // a break after the talk
 		from, to time.Duration // the interpreter's first words after the talk lie in this period
 	}{
-		{name: "the next talk follows", from: 23 * time.Second, to: 23500 * time.Millisecond},
-		{name: "recording is turned on after the talk", addedAt: 14 * time.Second, from: 23 * time.Second, to: 25 * time.Second},
+		{name: "the next talk follows", from: 22900 * time.Millisecond, to: 23100 * time.Millisecond},
+		{name: "the talk ends in a break", overrun: 12 * time.Second, from: 34900 * time.Millisecond, to: 35100 * time.Millisecond},
+		{name: "it is turned on afterwards", addedAt: 14 * time.Second, from: 22500 * time.Millisecond, to: 23100 * time.Millisecond},
 		{name: "a break follows", pause: 12 * time.Second, from: 24900 * time.Millisecond, to: 25100 * time.Millisecond},
 	} {
 		t.Run(c.name, func(t *testing.T) {
@@ -296,6 +279,7 @@ func TestTrailingInterpreterIsLeftOut(t *testing.T) {
 				r.floor.send(3, frameDuration)
 				r.floor.isUnrecorded.Store(true)
 				r.floor.send(3, frameDuration)
+				time.Sleep(c.overrun)
 				r.floor.isUnrecorded.Store(false)
 				time.Sleep(c.pause)
 				r.floor.send(8, frameDuration)

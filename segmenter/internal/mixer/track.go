@@ -75,10 +75,10 @@ func (p *position) fill(s *media.Segment, interpreter, original frames) (samples
 }
 
 // interpreterFrames returns the interpreter's packets around a segment, on the parent's clock. zero
-// is when the parent's media time 0 would have arrived. Packets from before withheldUntil are left out.
-func (t *track) interpreterFrames(s *media.Segment, zero, withheldUntil time.Time) frames {
-	from := max(s.Start-margin, t.since.Sub(zero), withheldUntil.Sub(zero))
-	return t.interpreter.framesBetween(zero, from, s.Start+s.Duration+margin)
+// is when the parent's media time 0 would have arrived. Withheld packets are left out.
+func (t *track) interpreterFrames(s *media.Segment, zero time.Time, withheld withheldPeriod) frames {
+	all := t.interpreter.framesBetween(zero, max(s.Start-margin, t.since.Sub(zero)), s.Start+s.Duration+margin)
+	return slices.DeleteFunc(all, func(f frame) bool { return withheld.contains(zero.Add(f.start)) })
 }
 
 // lacksInterpreter reports whether any part of a segment needs the original audio.
