@@ -15,7 +15,7 @@ const (
 	// A comparison is balanced if the viewers' changes of rate cancel out: their sum is at most
 	// maxImbalance of their root sum square. On independent links, that happens in a quarter of the
 	// comparisons. Viewers count as competing if at least minBalanced comparisons are balanced,
-	// which happens by chance less than once in a million.
+	// which happens by chance about once in a million for each length of block.
 	maxImbalance = 0.3
 	minBalanced  = 13
 )

@@ -9,7 +9,6 @@ import (
 	"slices"
 	"time"
 
-	"shoal/internal/media"
 	"shoal/internal/storage/recording"
 )
 
@@ -57,62 +56,6 @@ func (m *Manager) Backfill(ctx context.Context, session, node string, joinedAt u
 	m.metrics.merged.Inc()
 	m.log.Info("fetched missing parts of active recording from another node", "session", session, "bytes", merge.Bytes())
 	return nil
-}
-
-// BackfillLanguages copies the finished runs of a running recording's languages from the given node.
-// Only a stream's ingest node records them, so they would otherwise be lost with that node.
-func (m *Manager) BackfillLanguages(ctx context.Context, session, node string) error {
-	release, ok := m.reserveBackfill(session)
-	if !ok {
-		return errNoLocalData // another Backfill is running
-	}
-	defer release()
-	local, err := m.listings(session)
-	if err != nil {
-		return fmt.Errorf("read recording %s: %w", session, err)
-	}
-	if len(local) == 0 {
-		return errNoLocalData
-	}
-	conn, err := m.dial(ctx, node)
-	if err != nil {
-		return err
-	}
-	defer conn.close()
-	outline, err := conn.outline(request{Type: requestOutline, Session: session, Growing: true})
-	if err != nil {
-		return err
-	}
-	remote, err := conn.listingsFor(session, finishedLanguageRuns(outline), local)
-	if err != nil {
-		return err
-	}
-	// The recording is still being written, so no run may be cut.
-	merge := recording.MergePlan{Pieces: recording.PlanMerge(local, remote).Pieces}
-	if merge.Empty() {
-		return nil
-	}
-	if err := m.addPieces(ctx, conn, session, &merge); err != nil {
-		return fmt.Errorf("fetch languages of recording %s: %w", session, err)
-	}
-	return nil
-}
-
-// finishedLanguageRuns returns the runs of languages, except for each language's last one. That run
-// is still growing, so it would be copied in ever new pieces, and its index at each attempt.
-func finishedLanguageRuns(outline []runOutline) (finished []runOutline) {
-	latest := map[media.RenditionID]runOutline{}
-	for _, run := range outline { // a rendition's runs are in order
-		name, ok := recording.ParseName(run.Run)
-		if !ok || !recording.IsLanguage(name.Rendition) {
-			continue
-		}
-		if previous, ok := latest[name.Rendition]; ok {
-			finished = append(finished, previous)
-		}
-		latest[name.Rendition] = run
-	}
-	return finished
 }
 
 // addPieces fetches a merge's pieces into a running recording.
@@ -174,13 +117,14 @@ func firstSegmentFrom(local []recording.Listing, minNumber uint64) (first uint64
 // missedPieces plans a merge that adds only the ranges of segments (pieces) that the local recorder
 // will never write itself. Those are the pieces that end before firstRecorded, the first segment
 // that this node has recorded since it joined, and the pieces after which a local run of the same
-// rendition has already begun. The merge never truncates existing runs.
+// rendition has already begun. The merge never truncates existing runs. It leaves the languages to
+// BackfillLanguages.
 func missedPieces(local, remote []recording.Listing, firstRecorded uint64) recording.MergePlan {
 	pieces := slices.DeleteFunc(recording.PlanMerge(local, remote).Pieces, func(p recording.Piece) bool {
 		end := p.Run.First + uint64(p.Len())
 		isLaterRun := func(l recording.Listing) bool { return l.Run.Rendition == p.Run.Rendition && l.Run.First >= end }
 		wasMissed := end <= firstRecorded || slices.ContainsFunc(local, isLaterRun)
-		return !wasMissed
+		return !wasMissed || recording.IsLanguage(p.Run.Rendition)
 	})
 	slices.SortStableFunc(pieces, func(a, b recording.Piece) int { return cmp.Compare(a.Run.First, b.Run.First) })
 	return recording.MergePlan{Pieces: pieces}

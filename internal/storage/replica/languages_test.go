@@ -1,8 +1,10 @@
 package replica
 
 import (
+	"bytes"
 	"context"
 	"errors"
+	"os"
 	"path/filepath"
 	"slices"
 	"strings"
@@ -28,9 +30,9 @@ func (d deletedLanguages) IsDeleted(session string, id media.RenditionID) bool {
 var french, german = recording.LanguageID("fr"), recording.LanguageID("de")
 
 // recordLanguages adds two languages to a recording. Replication does not look at their tracks.
-func (c *cluster) recordLanguages(n *node, session string, epoch uint64) {
+func (c *cluster) recordLanguages(n *node, session string) {
 	dir := must(n.store.Begin(session))(c.t)
-	all := clip(c.t, epoch)
+	all := clip(c.t, 7)
 	for _, id := range []media.RenditionID{french, german} {
 		run := recording.RunOf(media.Main, all[0])
 		run.Rendition = id
@@ -57,37 +59,68 @@ func expectLanguages(t *testing.T, place, files string, want ...media.RenditionI
 	}
 }
 
-// A standby copies each run of a language once it is finished, and the last one after the end.
+// A standby follows a language while it is recorded, in one run, and gets the rest after the end.
 func TestBackfillLanguages(t *testing.T) {
 	c := newCluster(t, "a", "b")
 	ingest, standby, live := c.nodes["a"], c.nodes["b"], c.begin()
-	expectRuns := func(when string, want int) {
+	c.record(ingest, live.session, 7, 0, length)
+	c.record(standby, live.session, 7, 0, length-1) // it lags behind
+	dir := must(ingest.store.Begin(live.session))(t)
+	standbyDir := must(standby.store.Begin(live.session))(t)
+	all := clip(t, 7)
+	run := recording.RunOf(media.Main, all[0])
+	run.Rendition = french
+	w := must(recording.Create(dir, run, all[0].Init.Data[media.Main]))(t)
+	record := func(segments []*media.Segment) {
+		for _, s := range segments {
+			w.AddPart(s.Parts[0])
+			assert.NoError(t, w.EndSegment(s))
+		}
+	}
+	backfill := func() error { return standby.BackfillLanguages(t.Context(), live.session, "a") }
+	expectSameFiles := func(when string) {
 		t.Helper()
-		rec := must(standby.store.Open(live.session))(t)
-		for _, id := range []media.RenditionID{french, german} {
-			if got := len(rec.Runs(id)); got != want {
-				t.Errorf("%s, the standby has %d runs of %s, want %d", when, got, id, want)
+		for _, name := range []string{w.Run().Name + ".mp4", w.Run().Name + ".idx"} {
+			got, want := must(os.ReadFile(filepath.Join(standbyDir, name)))(t), must(os.ReadFile(filepath.Join(dir, name)))(t)
+			if !bytes.Equal(got, want) {
+				t.Errorf("%s, the standby's %s differs: it has %d of %d bytes", when, name, len(got), len(want))
 			}
 		}
 	}
-	for i, epoch := range []uint64{5, 6, 7} {
-		c.record(ingest, live.session, epoch, 0, length)
-		c.record(standby, live.session, epoch, 0, length-1) // it lags behind
-		c.recordLanguages(ingest, live.session, epoch)
-		must(ingest.store.Begin(live.session))(t)
-		must(standby.store.Begin(live.session))(t)
-		for range 2 { // the second time there is nothing to fetch
-			assert.NoError(t, standby.BackfillLanguages(t.Context(), live.session, "a"))
-		}
-		expectRuns("while recording", i)
+	setCut := func(limit int64) {
+		c.mu.Lock()
+		defer c.mu.Unlock()
+		c.cut = limit
 	}
-	if got := c.segmentsOn(standby, live.session); len(got) != 3*(length-1) {
+
+	record(all[:2])
+	assert.NoError(t, backfill())
+	expectSameFiles("at first")
+	record(all[2 : length-2])
+	setCut(2000)
+	if backfill() == nil {
+		t.Error("a backfill over a broken stream succeeded")
+	}
+	setCut(0)
+	for range 2 { // the second time there is nothing to fetch
+		assert.NoError(t, backfill())
+		expectSameFiles("after the run has grown")
+	}
+	if got := c.segmentsOn(standby, live.session); len(got) != length-1 {
 		t.Errorf("the main rendition has changed: %v", got)
 	}
-	assert.NoError(t, errors.Join(ingest.store.MarkFinished(live.session), standby.store.MarkFinished(live.session)))
-	c.end(live, 6*length*time.Second)
+
+	record(all[length-2:])
+	assert.NoError(t, errors.Join(w.Close(), ingest.store.MarkFinished(live.session), standby.store.MarkFinished(live.session)))
+	c.end(live, 2*length*time.Second)
 	c.rounds(3)
-	expectRuns("after the end", 3)
+	rec, segments := must(standby.store.Open(live.session))(t), 0
+	for _, run := range rec.Runs(french) {
+		segments += rec.Len(run)
+	}
+	if segments != len(all) {
+		t.Errorf("after the end, the standby has %d of %d segments", segments, len(all))
+	}
 }
 
 // TestDeletedLanguageLeavesReplicas deletes a language while one of its holders is off.
@@ -96,7 +129,7 @@ func TestDeletedLanguageLeavesReplicas(t *testing.T) {
 	b := c.begin()
 	c.record(c.nodes["a"], b.session, 7, 0, length)
 	c.record(c.nodes["b"], b.session, 7, 0, length) // a standby records no languages
-	c.recordLanguages(c.nodes["a"], b.session, 7)
+	c.recordLanguages(c.nodes["a"], b.session)
 	c.end(b, 2*length*time.Second)
 	c.rounds(3)
 	expectLanguages(t, "the standby", c.filesOn("b", b.session), french, german)
@@ -122,7 +155,7 @@ func TestDeletedLanguageLeavesBucket(t *testing.T) {
 	a := newArchiveCluster(t, "a")
 	b := a.begin()
 	a.record(a.nodes["a"], b.session, 7, 0, length)
-	a.recordLanguages(a.nodes["a"], b.session, 7)
+	a.recordLanguages(a.nodes["a"], b.session)
 	a.end(b, 2*length*time.Second)
 	a.settle(2)
 	expectLanguages(t, "the bucket", a.stored(""), french, german)

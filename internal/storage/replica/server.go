@@ -170,7 +170,11 @@ func (m *Manager) describeRecording(r *request) ([]byte, error) {
 		if err != nil {
 			return nil, err
 		}
-		return l.Append(nil)
+		b, err := l.Append(nil)
+		if err != nil {
+			return nil, err
+		}
+		return b[min(max(r.Offset, 0), int64(len(b))):], nil
 	}
 	return nil, errBadResponse
 }

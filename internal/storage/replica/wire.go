@@ -19,7 +19,7 @@ import (
 // then its bytes. A stream carries requests sequentially.
 const (
 	requestOutline        = "outline"   // a runOutline for each of a session's runs, as JSON
-	requestIndex          = "index"     // a run's Listing
+	requestIndex          = "index"     // a run's Listing; since Shoal 0.7.0 from the byte at Offset
 	requestBytes          = "bytes"     // Size bytes of a run's media file, from Offset
 	requestSummary        = "summary"   // a session's Summary, as JSON, even while it is recorded
 	requestCanStore       = "able"      // whether the node could store a session's recording
