@@ -55,17 +55,7 @@ func (r Recorder) Backfill(ctx context.Context, session, node string, endSegment
 
 // BackfillLanguages copies a stream's recorded languages from the node that ingests it. It implements
 // broadcast.Backfiller.
-func (r Recorder) BackfillLanguages(ctx context.Context, id media.LiveID, session, owner string) error {
-	if r.Languages == nil {
-		return nil
-	}
-	recorded, err := r.Languages.opts.Store.Recorded(ctx, id)
-	if err != nil {
-		return err
-	}
-	if len(recorded) == 0 {
-		return nil
-	}
+func (r Recorder) BackfillLanguages(ctx context.Context, session, owner string) error {
 	return r.Replicas.BackfillLanguages(ctx, session, owner)
 }
 

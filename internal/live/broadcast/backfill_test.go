@@ -30,7 +30,7 @@ func (c *backfillRecorder) Backfill(_ context.Context, session, node string, bef
 	return nil
 }
 
-func (c *backfillRecorder) BackfillLanguages(_ context.Context, _ media.LiveID, session, owner string) error {
+func (c *backfillRecorder) BackfillLanguages(_ context.Context, session, owner string) error {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	c.languageRequests = append(c.languageRequests, session+" of "+owner)
@@ -47,7 +47,7 @@ func TestShadowKeepsCopyingLanguages(t *testing.T) {
 		time.Sleep(5 * languageBackfillInterval / 2)
 		c.mu.Lock()
 		defer c.mu.Unlock()
-		if want := slices.Repeat([]string{"s of b"}, 3); !slices.Equal(c.languageRequests, want) {
+		if want := slices.Repeat([]string{"s of b"}, 2); !slices.Equal(c.languageRequests, want) {
 			t.Errorf("requests = %q; want %q", c.languageRequests, want)
 		}
 	})

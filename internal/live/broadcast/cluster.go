@@ -120,7 +120,7 @@ type Backfiller interface {
 	Backfill(ctx context.Context, session, node string, before uint64) error
 	// BackfillLanguages copies what the stream's owner has recorded of its interpreters, whom no other
 	// node records. The caller repeats it for as long as the recording runs.
-	BackfillLanguages(ctx context.Context, id media.LiveID, session, owner string) error
+	BackfillLanguages(ctx context.Context, session, owner string) error
 }
 
 // Error implements error.

@@ -49,8 +49,11 @@ func (l *Lives) shadowStream(ctx context.Context, open *OpenBroadcast, owner str
 	}
 	l.mu.Unlock()
 	if isRecording {
+		// Only one of the two runs at a time. The languages come first, because they are seldom due.
+		if open.Live.Keep == 0 {
+			l.backfillLanguages(shadow, open.Session, owner)
+		}
 		l.backfill(shadow, open.Session, owner, previous.recording.Progress().Gaps)
-		l.backfillLanguages(shadow, open, owner)
 		return
 	}
 	// Do not start a second recording while the stream's actor on this node may still have one.
@@ -76,7 +79,7 @@ func (l *Lives) shadowStream(ctx context.Context, open *OpenBroadcast, owner str
 	limitEpoch(r, epoch)
 	l.mu.Lock()
 	shadow.session, shadow.stream, shadow.recording = open.Session, stream, r
-	shadow.filledGaps = 0
+	shadow.filledGaps, shadow.languagesAt = 0, time.Now()
 	isOnlyForRewind := open.Live.Keep > 0 // such a recording needs its gaps filled, but not its start
 	shadow.firstSegment, shadow.backfilled, shadow.lastAttempt = from, isOnlyForRewind, time.Time{}
 	l.mu.Unlock()
@@ -131,7 +134,7 @@ func (l *Lives) backfill(shadow *shadowState, session, owner string, gaps int) {
 }
 
 // backfillLanguages copies the owner's recorded languages in the background, if that is due.
-func (l *Lives) backfillLanguages(shadow *shadowState, open *OpenBroadcast, owner string) {
+func (l *Lives) backfillLanguages(shadow *shadowState, session, owner string) {
 	backfiller, canBackfill := l.Recorder.(Backfiller)
 	if !canBackfill {
 		return
@@ -145,9 +148,8 @@ func (l *Lives) backfillLanguages(shadow *shadowState, open *OpenBroadcast, owne
 	if !isDue {
 		return
 	}
-	id, session := open.Live.ID, open.Session
 	l.goBackground(func(ctx context.Context) {
-		err := backfiller.BackfillLanguages(ctx, id, session, owner)
+		err := backfiller.BackfillLanguages(ctx, session, owner)
 		if err != nil && ctx.Err() == nil {
 			l.Log.Debug("cannot fetch recorded languages yet", "session", session, "node", owner, "error", err)
 		}

@@ -41,3 +41,14 @@ func (m *Manager) confirmLanguages(runs []recording.Listing, session string) err
 	}
 	return nil
 }
+
+// ExtendLanguage appends another node's segments to a language of a local recording. The local
+// recorder may be running, but must not be the one that records the language.
+func (m *Manager) ExtendLanguage(session string, x *recording.Extension) error {
+	dir, err := m.opts.Store.Recording(session)
+	if err != nil {
+		return err
+	}
+	defer m.lockFiles(session)()
+	return x.Apply(dir)
+}

@@ -11,15 +11,15 @@ import (
 // This file lets a replica follow a run that another node is still writing. A run's index and media
 // only grow, so the replica appends to its own files, and transfers nothing twice.
 
-// maxExtension is the number of segments that one call to Extend adds, which bounds its memory.
+// maxExtension is the number of segments in one Extension, which bounds its memory.
 const maxExtension = 64
 
 // IndexSize returns the length of what Append adds for l.
 func (l *Listing) IndexSize() int64 { return headerSize + int64(l.Len())*entrySize }
 
 // Continued returns the listing of a longer copy of l's run. tail is that copy's encoded listing from
-// l.IndexSize on. The result has the given number of segments, and must have the given Sum. Errors wrap
-// ErrDamaged.
+// l.IndexSize on. The result has the given number of segments, more than l, and must have the
+// given Sum. Errors wrap ErrDamaged.
 func (l *Listing) Continued(tail []byte, segments int, sum uint32) (Listing, error) {
 	b, err := l.Append(nil)
 	if err != nil {
@@ -29,7 +29,7 @@ func (l *Listing) Continued(tail []byte, segments int, sum uint32) (Listing, err
 	if err != nil {
 		return Listing{}, err
 	}
-	if segments < l.Len() || segments > longer.Len() {
+	if segments <= l.Len() || segments > longer.Len() {
 		return Listing{}, fmt.Errorf("index of %s has %d segments, want %d: %w", l.Run.Name, longer.Len(), segments, ErrDamaged)
 	}
 	longer.entries = longer.entries[:segments]
@@ -39,37 +39,45 @@ func (l *Listing) Continued(tail []byte, segments int, sum uint32) (Listing, err
 	return longer, nil
 }
 
-// Extend appends to l's run in dir the next segments of longer, a result of l.Continued, up to
-// maxExtension of them. It reads their media from the donor, and verifies it before it changes any
-// file. No Writer may have the run open.
-func (l *Listing) Extend(dir string, longer *Listing, donor Donor) error {
+// Extension holds verified segments that continue a run.
+type Extension struct {
+	run                      string
+	media, index             []byte
+	mediaOffset, indexOffset int64
+}
+
+// FetchExtension reads from the donor the segments that follow l in longer, a result of l.Continued.
+// It reads at most maxExtension of them.
+func (l *Listing) FetchExtension(longer *Listing, donor Donor) (*Extension, error) {
 	added := longer.entries[l.Len():min(longer.Len(), l.Len()+maxExtension)]
-	if len(added) == 0 {
-		return nil
-	}
 	start, end := added[0].Offset, added[len(added)-1].end()
 	data, err := donor.Read(l.Run.Name, start, end-start)
 	if err != nil {
-		return err
+		return nil, err
 	}
 	if int64(len(data)) != end-start {
-		return fmt.Errorf("received %d of %d bytes of %s: %w", len(data), end-start, l.Run.Name, ErrDamaged)
+		return nil, fmt.Errorf("received %d of %d bytes of %s: %w", len(data), end-start, l.Run.Name, ErrCorrupt)
 	}
-	var index []byte
+	x := &Extension{run: l.Run.Name, media: data, mediaOffset: start, indexOffset: l.IndexSize()}
 	for i := range added {
 		e := &added[i]
 		if e.Size > 0 && sha256.Sum256(data[e.Offset-start:e.end()-start]) != e.SHA256 {
-			return fmt.Errorf("the other replica's segment %d of %s: %w", e.Number, l.Run.Name, ErrCorrupt)
+			return nil, fmt.Errorf("the other replica's segment %d of %s: %w", e.Number, l.Run.Name, ErrCorrupt)
 		}
-		index = e.append(index, l.Len()+i)
+		x.index = e.append(x.index, l.Len()+i)
 	}
+	return x, nil
+}
+
+// Apply appends the segments to their run in dir. No Writer may have that run open.
+func (x *Extension) Apply(dir string) error {
 	// The media comes first, so that the index never refers to missing media.
-	path := filepath.Join(dir, l.Run.Name)
-	if err := appendSynced(path+mediaExt, start, data); err != nil {
-		return fmt.Errorf("extend media of %s: %w", l.Run.Name, err)
+	path := filepath.Join(dir, x.run)
+	if err := appendSynced(path+mediaExt, x.mediaOffset, x.media); err != nil {
+		return fmt.Errorf("extend media of %s: %w", x.run, err)
 	}
-	if err := appendSynced(path+indexExt, l.IndexSize(), index); err != nil {
-		return fmt.Errorf("extend index of %s: %w", l.Run.Name, err)
+	if err := appendSynced(path+indexExt, x.indexOffset, x.index); err != nil {
+		return fmt.Errorf("extend index of %s: %w", x.run, err)
 	}
 	return nil
 }

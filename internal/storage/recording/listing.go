@@ -28,7 +28,19 @@ func (r *Recording) Listings() (all []Listing, damagedCount int, err error) {
 	if err := r.refresh(); err != nil {
 		return nil, 0, err
 	}
-	for _, id := range r.Renditions() {
+	return r.listingsOf(r.Renditions())
+}
+
+// LanguageListings is like Listings, but reads only the runs of languages.
+func (r *Recording) LanguageListings() (all []Listing, damagedCount int, err error) {
+	if err := r.refresh(); err != nil {
+		return nil, 0, err
+	}
+	return r.listingsOf(r.languageIDs())
+}
+
+func (r *Recording) listingsOf(ids []media.RenditionID) (all []Listing, damagedCount int, err error) {
+	for _, id := range ids {
 		for _, run := range r.Runs(id) {
 			l, err := r.listing(run)
 			if errors.Is(err, ErrDamaged) {

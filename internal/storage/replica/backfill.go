@@ -6,6 +6,7 @@ import (
 	"errors"
 	"fmt"
 	"math"
+	"os"
 	"slices"
 	"time"
 
@@ -55,7 +56,7 @@ func (m *Manager) Backfill(ctx context.Context, session, node string, joinedAt u
 	}
 	m.metrics.merged.Inc()
 	m.log.Info("fetched missing parts of active recording from another node", "session", session, "bytes", merge.Bytes())
-	return nil
+	return m.store.RemoveStaging(session)
 }
 
 // addPieces fetches a merge's pieces into a running recording.
@@ -74,7 +75,8 @@ func (m *Manager) addPieces(ctx context.Context, conn *peer, session string, mer
 			return err
 		}
 	}
-	return m.store.RemoveStaging(session)
+	_ = os.Remove(staging) // it stays if it holds another transfer, which can then be resumed
+	return nil
 }
 
 // reserveBackfill reserves a recording for one Backfill until release is called. It returns false

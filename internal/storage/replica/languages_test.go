@@ -96,7 +96,7 @@ func TestBackfillLanguages(t *testing.T) {
 	record(all[:2])
 	assert.NoError(t, backfill())
 	expectSameFiles("at first")
-	record(all[2 : length-2])
+	record(all[2 : length-3])
 	setCut(2000)
 	if backfill() == nil {
 		t.Error("a backfill over a broken stream succeeded")
@@ -106,6 +106,10 @@ func TestBackfillLanguages(t *testing.T) {
 		assert.NoError(t, backfill())
 		expectSameFiles("after the run has grown")
 	}
+	assert.NoError(t, os.Truncate(filepath.Join(standbyDir, w.Run().Name+".mp4"), w.Run().InitSize))
+	record(all[length-3 : length-2])
+	assert.NoError(t, backfill())
+	expectSameFiles("after damage to the copy")
 	if got := c.segmentsOn(standby, live.session); len(got) != length-1 {
 		t.Errorf("the main rendition has changed: %v", got)
 	}

@@ -160,7 +160,11 @@ func (m *Manager) describeRecording(r *request) ([]byte, error) {
 		if m.store.IsGrowing(r.Session) && !r.Growing {
 			return nil, errGrowing
 		}
-		all, _, err := rec.Listings()
+		list := rec.Listings
+		if r.Languages {
+			list = rec.LanguageListings
+		}
+		all, _, err := list()
 		if err != nil {
 			return nil, err
 		}

@@ -58,6 +58,8 @@ type request struct {
 	Version    int64  `json:"version,omitempty"`
 	PosterSize string `json:"picture,omitempty"`
 	Growing    bool   `json:"growing,omitempty"` // also return the outline of a growing recording
+	// Languages limits an outline to the runs of languages. Nodes before Shoal 0.7.0 ignore it.
+	Languages bool `json:"languages,omitempty"`
 	// Section is the part of the recording that remains after trimming. It applies to requests for
 	// sizes and clips.
 	Section recording.Section `json:"section,omitzero"`
