@@ -34,6 +34,12 @@ const refuseMicrophoneOnce = `navigator.mediaDevices.getUserMedia = async () => 
 	throw new DOMException("in use", "NotReadableError");
 }`
 
+// silenceOneSample makes the page's next look at its microphone find silence.
+const silenceOneSample = `{
+	const read = AnalyserNode.prototype.getFloatTimeDomainData;
+	AnalyserNode.prototype.getFloatTimeDomainData = () => { AnalyserNode.prototype.getFloatTimeDomainData = read };
+}`
+
 // awaitDecodedSilence waits until the audio that awaitTone has tapped is silent.
 func awaitDecodedSilence(p *browser.Page) {
 	p.Wait(waitTimeout, `(() => {
@@ -81,13 +87,21 @@ func TestMicrophoneReturnsAfterCall(t *testing.T) {
 		awaitTone(guest, true)
 	}
 
-	// A microphone that works is not reopened, because that leaves a gap.
-	speaker.Do(`window.working = ` + sentTrack + `;` + returnToPage)
-	speaker.Click("#mute")
-	awaitVisibleText(speaker, "#status", "Muted.")
-	speaker.Wait(waitTimeout, `working.readyState === "live"`)
+	// A microphone that works is not reopened, because that leaves a gap. It may be silent for a moment.
+	speaker.Do(`window.working = ` + sentTrack + `;` + silenceOneSample + `;` + returnToPage)
+	speaker.Do(`setTimeout(() => { window.hasListened = true }, 2000)`)
+	speaker.Wait(waitTimeout, `window.hasListened && working.readyState === "live"`)
+
+	// A microphone that stays silent is reopened, even if the system has reported no call.
+	speaker.Do(`window.silenced = working; silenced.enabled = false`)
+	awaitDecodedSilence(guest)
+	speaker.Do(returnToPage)
+	speaker.Wait(waitTimeout, trackReplaced)
+	awaitTone(guest, true)
 
 	// The user's own mute outlasts a call.
+	speaker.Click("#mute")
+	awaitVisibleText(speaker, "#status", "Muted.")
 	speaker.Do(phoneCall + endCall)
 	speaker.Wait(waitTimeout, trackReplaced+` && !`+sentTrack+`.enabled`)
 	awaitVisibleText(speaker, "#status", "Muted.")

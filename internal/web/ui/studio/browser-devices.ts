@@ -17,6 +17,9 @@ const exactly = (id: string) => (id ? { deviceId: { exact: id } } : {});
 const retryDelay = 2000;
 /** A new track may be muted for a moment while the device starts, in ms. */
 const startTime = 1000;
+/** A microphone counts as silent if it is so each time that it is sampled, at this interval in ms. */
+const silenceSamples = 10;
+const sampleInterval = 100;
 
 export interface DeviceListener {
   /** A device was unplugged, or screen sharing was stopped. */
@@ -37,11 +40,9 @@ export class Devices {
 
   constructor(private readonly listener: DeviceListener) {
     document.addEventListener("visibilitychange", () => {
-      // Reopening leaves a gap, so a microphone that is known to work stays open.
-      const works = this.context?.state === "running" && this.peak() > 0;
       if (document.hidden) return;
       if (this.interrupted) this.setInterruption("over");
-      else if (!works) this.setInterruption("suspected");
+      else void this.suspectIfSilent();
     });
   }
 
@@ -111,6 +112,16 @@ export class Devices {
     this.replace("video", undefined);
     void this.context?.close();
     this.context = this.analyser = this.audio = this.interruption = undefined;
+  }
+
+  /** Reopening leaves a gap, so a microphone that works stays open. Even that one can be silent for a moment. */
+  private async suspectIfSilent(): Promise<void> {
+    const track = this.track("audio");
+    for (let i = 0; i < silenceSamples; i++) {
+      if (this.context?.state === "running" && this.peak() > 0) return;
+      await new Promise((resolve) => setTimeout(resolve, sampleInterval));
+    }
+    if (!this.interrupted && this.track("audio") === track) this.setInterruption("suspected");
   }
 
   private peak(): number {
