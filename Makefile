@@ -13,7 +13,7 @@ export CGO_ENABLED := 0
 soak soak-% bench-%: export PATH := $(PATH):$(CURDIR)/build/tools/mediamtx/bin
 
 # deps.sh installs these. build/tools is a link to a cache outside the clone.
-STATICCHECK := build/tools/staticcheck@v0.7.0
+STATICCHECK := build/tools/staticcheck@v0.8.2
 GOFUMPT := build/tools/gofumpt@v0.12.0
 APIDIFF := build/tools/apidiff@v0.0.0-20261211212107-2c960c75c82f
 BIOME := internal/tools/biome/node_modules/.bin/biome

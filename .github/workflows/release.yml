@@ -28,7 +28,7 @@ jobs:
     runs-on: ubuntu-24.04
     container:
       # Debian 13's QEMU emulates a Pi 4.
-      image: golang:1.26-${{ contains(matrix.command, 'image:') && 'trixie' || 'bookworm' }}
+      image: golang:1.27-${{ contains(matrix.command, 'image:') && 'trixie' || 'bookworm' }}
       # The package tests run Podman, which cannot enable controllers in Docker's own cgroup namespace.
       options: --privileged --init --shm-size 1g --cgroupns host
     steps:
@@ -43,7 +43,7 @@ jobs:
     needs: test
     runs-on: ubuntu-24.04
     container:
-      image: golang:1.26-trixie
+      image: golang:1.27-trixie
       options: --privileged --init
     steps:
       - uses: actions/checkout@v5

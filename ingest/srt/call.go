@@ -40,8 +40,7 @@ type CallOptions struct {
 // Call requests a stream from the listener that udp is connected to, and takes over the socket. The
 // result returns io.EOF when ctx or the connection ends, and must be closed.
 //
-// gosrt's Dial is not used, because it opens its own socket, does not repeat a lost handshake, and
-// panics on a malformed one.
+// gosrt's Dial is not used, because it opens its own socket.
 func Call(ctx context.Context, udp *net.UDPConn, o CallOptions) (io.ReadCloser, error) {
 	defer udp.Close()
 	defer context.AfterFunc(ctx, func() { _ = udp.Close() })()
@@ -111,11 +110,18 @@ func callHandshake(udp *net.UDPConn, id, sequence uint32, o CallOptions) (respon
 		}
 	}
 	response, err = exchange(udp, hs)
-	// Both sides must use encryption, or neither.
-	if err == nil && response.HasKM != hs.HasKM {
-		err = ErrDenied
+	if err != nil {
+		return nil, nil, err
 	}
-	return response, keys, err
+	// Both sides must use encryption, or neither.
+	if response.HasKM != hs.HasKM {
+		return nil, nil, ErrDenied
+	}
+	// A listener that does not enforce encryption accepts a wrong passphrase, and reports it here.
+	if response.HasKM && response.SRTKM.Error != 0 {
+		return nil, nil, ErrDenied
+	}
+	return response, keys, nil
 }
 
 // exchange repeats a handshake request until the listener answers it.
@@ -145,7 +151,7 @@ func exchange(udp *net.UDPConn, request *packet.CIFHandshake) (*packet.CIFHandsh
 
 // parseHandshake returns nil unless the datagram is a valid handshake.
 func parseHandshake(datagram []byte) *packet.CIFHandshake {
-	if len(datagram) < headerSize || len(datagram)%4 != 0 {
+	if len(datagram) < headerSize {
 		return nil
 	}
 	p, err := packet.NewPacketFromData(nil, datagram)

@@ -46,8 +46,7 @@ const (
 func (s *Server) handshake(ctx context.Context, p packet.Packet, from route, now time.Time) {
 	defer p.Decommission()
 	hs := &packet.CIFHandshake{}
-	// The length is checked first, because the parser panics on a partial extension header.
-	if p.Len()%4 != 0 || p.UnmarshalCIF(hs) != nil {
+	if p.UnmarshalCIF(hs) != nil {
 		return
 	}
 	hs.PeerIP.FromNetIP(from.remote.Addr().AsSlice())
@@ -181,14 +180,31 @@ func latencyOf(hs *packet.CIFHandshake) time.Duration {
 	return min(max(time.Duration(hs.SRTHS.SendTSBPDDelay)*time.Millisecond, minLatency), maxLatency)
 }
 
-// accept turns the handshake request into the response and sends it.
-func (c *conn) accept(hs *packet.CIFHandshake) {
+// responseTo returns a response with the request's fixed fields. It has none of the request's
+// extensions, because repeating one would tell the caller that the server supports it.
+func responseTo(request *packet.CIFHandshake) *packet.CIFHandshake {
+	return &packet.CIFHandshake{
+		Version:                     request.Version,
+		EncryptionField:             request.EncryptionField,
+		InitialPacketSequenceNumber: request.InitialPacketSequenceNumber,
+		MaxTransmissionUnitSize:     request.MaxTransmissionUnitSize,
+		MaxFlowWindowSize:           request.MaxFlowWindowSize,
+		HandshakeType:               request.HandshakeType,
+		SRTSocketId:                 request.SRTSocketId,
+		SynCookie:                   request.SynCookie,
+		PeerIP:                      request.PeerIP,
+	}
+}
+
+// accept sends the response that opens the connection.
+func (c *conn) accept(request *packet.CIFHandshake) {
+	hs := responseTo(request)
 	hs.SRTSocketId = c.id
 	hs.SynCookie = 0
-	hs.HasSID, hs.HasCongestionCtl = false, false
 	hs.MaxTransmissionUnitSize = min(hs.MaxTransmissionUnitSize, maxDatagramSize)
 	hs.MaxFlowWindowSize = receiveWindow
-	hs.SRTHS = liveExtension(latencyOf(hs), hs.SRTHS.RecvTSBPDDelay)
+	hs.HasHS, hs.SRTHS = true, liveExtension(latencyOf(request), request.SRTHS.RecvTSBPDDelay)
+	hs.HasKM, hs.SRTKM = request.HasKM, request.SRTKM
 	response := handshakePacket(c.caller.id, hs)
 	c.response.Store(&response)
 	c.server.socket.send(c.route, response)
@@ -205,9 +221,9 @@ func liveExtension(latency time.Duration, sendDelay uint16) *packet.CIFHandshake
 	}
 }
 
-func (c *conn) reject(hs *packet.CIFHandshake, reason packet.HandshakeType) {
-	hs.HandshakeType, hs.ExtensionField = reason, 0
-	hs.HasHS, hs.HasKM, hs.HasSID, hs.HasCongestionCtl = false, false, false, false
+func (c *conn) reject(request *packet.CIFHandshake, reason packet.HandshakeType) {
+	hs := responseTo(request)
+	hs.HandshakeType = reason
 	c.server.socket.send(c.route, handshakePacket(c.caller.id, hs))
 }
 

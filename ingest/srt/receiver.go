@@ -19,7 +19,10 @@ import (
 const (
 	// receiveWindow is how many packets may wait for delivery. It is enough to buffer maxLatency of
 	// a stream at over 15 Mbit/s.
-	receiveWindow     = 8192
+	receiveWindow = 8192
+	// maxSequenceSpan is how far ahead the queue accepts a packet, here any distance. After a longer
+	// gap, which an outage can cause, the queue would drop every packet.
+	maxSequenceSpan   = packet.MAX_SEQUENCENUMBER
 	keepAliveInterval = time.Second
 	// ackInterval is longer than libsrt's, to save CPU. Losses are reported separately and at once.
 	ackInterval    = 100 * time.Millisecond
@@ -68,6 +71,7 @@ func newReceiver(first circular.Number, latency time.Duration, send func(packet.
 	r.queue = live.NewReceiver(live.ReceiveConfig{
 		InitialSequenceNumber: first,
 		PeriodicNAKInterval:   microseconds(minNAKInterval),
+		BufferPackets:         maxSequenceSpan,
 		OnSendACK:             r.acknowledge,
 		OnSendNAK: func(lost []circular.Number) {
 			r.recoverUntil = r.now + latency

@@ -175,8 +175,8 @@ func conclusion(streamID string, cookie uint32) *packet.CIFHandshake {
 	}
 }
 
-// call performs a handshake and returns the type of the server's second response.
-func call(t *testing.T, server netip.AddrPort, hs *packet.CIFHandshake) packet.HandshakeType {
+// call performs a handshake and returns the server's second response.
+func call(t *testing.T, server netip.AddrPort, hs *packet.CIFHandshake) packet.CIFHandshake {
 	t.Helper()
 	udp := listenUDP(t, net.IPv4(127, 0, 0, 1))
 	exchange := func(request *packet.CIFHandshake) (response packet.CIFHandshake) {
@@ -187,7 +187,7 @@ func call(t *testing.T, server netip.AddrPort, hs *packet.CIFHandshake) packet.H
 		return response
 	}
 	hs.SynCookie = exchange(&packet.CIFHandshake{Version: 4, HandshakeType: packet.HSTYPE_INDUCTION}).SynCookie
-	return exchange(hs).HandshakeType
+	return exchange(hs)
 }
 
 func TestRejections(t *testing.T) {
@@ -215,9 +215,52 @@ func TestRejections(t *testing.T) {
 			hs.HasKM, hs.SRTKM = true, &packet.CIFKeyMaterialExtension{}
 			_ = keys.MarshalKM(hs.SRTKM, tc.secret, packet.EvenKeyEncrypted)
 		}
-		if got := call(t, tc.server, hs); got != tc.want {
+		if got := call(t, tc.server, hs).HandshakeType; got != tc.want {
 			t.Errorf("stream ID %q, passphrase %q: got %d, want %d", tc.streamID, tc.secret, got, tc.want)
 		}
+	}
+}
+
+// An encoder that sees its packet filter in the response sends parity packets among the media.
+func TestPacketFilterIsNotConfirmed(t *testing.T) {
+	t.Parallel()
+	server, _ := serve(t, "")
+	for streamID, want := range map[string]packet.HandshakeType{"key": packet.HSTYPE_CONCLUSION, "wrong": rejectUnauthorized} {
+		request := conclusion(streamID, 0)
+		request.HasFilter = true
+		request.PacketFilter = "fec,cols:10"
+		response := call(t, server, request)
+		if response.HandshakeType != want || response.HasFilter {
+			t.Errorf("stream ID %q: got %v with filter %q, want %v without one", streamID, response.HandshakeType, response.PacketFilter, want)
+		}
+	}
+}
+
+// A libsrt listener with enforcedencryption=false accepts a wrong passphrase, and reports it in place
+// of the key material.
+func TestCallWithUnenforcedPassphrase(t *testing.T) {
+	t.Parallel()
+	listener := listenUDP(t, net.IPv4(127, 0, 0, 1))
+	go func() {
+		datagram := make([]byte, maxDatagramSize)
+		for {
+			n, from, err := listener.ReadFromUDPAddrPort(datagram)
+			if err != nil {
+				return
+			}
+			hs := parseHandshake(datagram[:n])
+			hs.Version = handshakeVersion
+			hs.SRTKM = &packet.CIFKeyMaterialExtension{Error: packet.KM_BADSECRET}
+			_, _ = listener.WriteToUDPAddrPort(handshakePacket(hs.SRTSocketId, hs), from)
+		}
+	}()
+	udp, err := net.DialUDP("udp", nil, listener.LocalAddr().(*net.UDPAddr))
+	assert.NoError(t, err)
+	defer udp.Close()
+	const id, sequence = 1, 1
+	_, _, err = callHandshake(udp, id, sequence, CallOptions{Passphrase: passphrase})
+	if !errors.Is(err, ErrDenied) {
+		t.Errorf("got %v, want %v", err, ErrDenied)
 	}
 }
 
@@ -256,6 +299,23 @@ func TestClockDrift(t *testing.T) {
 			t.Fatalf("after %v: delivered %v early and %v on time", now, early, due)
 		}
 		next = next.Add(2)
+	}
+}
+
+// During an outage, a sender at a high bit rate gives up more packets than the window holds.
+func TestDeliveryResumesAfterLongGap(t *testing.T) {
+	first := circular.New(1, packet.MAX_SEQUENCENUMBER)
+	r := newReceiver(first, minLatency, func(packet.PacketHeader, packet.CIF) {})
+	for i := range uint32(3) {
+		now := time.Duration(i+1) * 4 * time.Second
+		p := packet.NewPacket(nil)
+		p.Header().PacketSequenceNumber = first.Add(i * 2 * receiveWindow)
+		p.Header().Timestamp = uint32(microseconds(now))
+		p.SetData([]byte{byte(i)})
+		r.push(p, now)
+		if got := r.tick(now + minLatency); !bytes.Equal(got, []byte{byte(i)}) {
+			t.Errorf("packet %d: delivered %v", i, got)
+		}
 	}
 }
 

@@ -161,10 +161,10 @@ pi_qemu() {
 }
 
 need_node() {
-	command -v npm >/dev/null || fail "Node.js is not installed: install version 20 or later, with npm"
+	command -v npm >/dev/null || fail "Node.js is not installed: install version 26 or later, with npm"
 	local major
 	major=$(node -p 'process.versions.node.split(".")[0]')
-	[ "$major" -ge 20 ] || fail "Node.js $major is too old: install version 20 or later"
+	[ "$major" -ge 26 ] || fail "Node.js $major is too old: install version 26 or later"
 }
 
 # packages NAME... installs Debian packages without starting their services. Tests start their own.
@@ -229,7 +229,7 @@ test)
 	tools github.com/letsencrypt/pebble/v2/cmd/pebble@v2.10.0
 	;;
 linters)
-	tools honnef.co/go/tools/cmd/staticcheck@v0.7.0 mvdan.cc/gofumpt@v0.12.0 \
+	tools honnef.co/go/tools/cmd/staticcheck@v0.8.2 mvdan.cc/gofumpt@v0.12.0 \
 		golang.org/x/exp/cmd/apidiff@v0.0.0-20261211212107-2c960c75c82f
 	;;
 ci)

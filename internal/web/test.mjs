@@ -32,7 +32,7 @@ try {
     bundle: true,
     format: "esm",
     platform: "node",
-    target: "node20",
+    target: "node26",
     packages: "external",
     sourcemap: "inline",
     logLevel: "warning",

@@ -4,6 +4,6 @@ package volunteer
 
 import "runtime"
 
-// In Go 1.26, the race detector can crash if two threads run the timers of one synctest bubble
+// The race detector can crash if two threads run the timers of one synctest bubble
 // (go.dev/issue/78156), and QUIC sets very many timers. It still finds races on one thread.
 func init() { runtime.GOMAXPROCS(1) }

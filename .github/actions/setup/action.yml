@@ -5,6 +5,6 @@ runs:
   steps:
     - uses: actions/setup-node@v5
       with:
-        node-version: 22
+        node-version: 26
     - run: git config --global --add safe.directory "$GITHUB_WORKSPACE"
       shell: bash

@@ -4,7 +4,6 @@ package httpd
 
 import "runtime"
 
-// In Go 1.26, two threads that run a synctest bubble's expired timers at once can crash the race
-// detector, and TestWriteBodyStalledStreams has over a hundred expire together. See also
-// federation/delivery/race_test.go.
+// Two threads that run a synctest bubble's expired timers at once can crash the race detector
+// (go.dev/issue/78156), and TestWriteBodyStalledStreams has over a hundred expire together.
 func init() { runtime.GOMAXPROCS(1) }

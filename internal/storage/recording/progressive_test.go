@@ -37,7 +37,8 @@ func tableSamples(t *testing.T, file []byte, trak *mp4.TrakBox) (all []sample) {
 	t.Helper()
 	stbl := trak.Mdia.Minf.Stbl
 	for n := uint32(1); n <= trak.GetNrSamples(); n++ {
-		dts, duration := stbl.Stts.GetDecodeTime(n)
+		dts, duration, err := stbl.Stts.GetDecodeTime(n)
+		assert.NoError(t, err)
 		ranges, err := trak.GetRangesForSampleInterval(n, n)
 		assert.NoError(t, err)
 		s := sample{dts: int64(dts), duration: int64(duration), payload: file[ranges[0].Offset:][:ranges[0].Size]}

@@ -102,10 +102,6 @@ func modules(root string) ([]licensedModule, error) {
 	var mods []licensedModule
 	for _, name := range slices.Sorted(maps.Keys(packageDirs)) {
 		texts, err := licences(slices.Sorted(maps.Keys(packageDirs[name])))
-		if err == nil && len(texts) == 0 {
-			// The module has no licence file, so try the licence in a source file's header.
-			texts, err = headerLicence(name, moduleDirs[name])
-		}
 		if err != nil {
 			return nil, fmt.Errorf("read the licence of %s: %w", name, err)
 		}

@@ -23,7 +23,7 @@ func TestMain(m *testing.M) {
 func enterModule(t *testing.T, files map[string]string) {
 	t.Helper()
 	t.Chdir(t.TempDir())
-	files["go.mod"] = "module example\ngo 1.26\n"
+	files["go.mod"] = "module example\ngo 1.27\n"
 	for name, text := range files {
 		assert.NoError(t, os.MkdirAll(filepath.Dir(name), 0o700))
 		assert.NoError(t, os.WriteFile(name, []byte(text), 0o600))
