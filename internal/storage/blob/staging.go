@@ -99,6 +99,14 @@ func (s *Store) RemoveStaging(session string) error {
 	return nil
 }
 
+// RemoveStagingIfEmpty removes a recording's staging directory, unless it holds a transfer that can
+// be resumed.
+func (s *Store) RemoveStagingIfEmpty(session string) {
+	if dir, err := s.StagingDir(session); err == nil {
+		_ = os.Remove(dir) // fails if the directory has files
+	}
+}
+
 // StagedSessions lists the sessions that have a staging directory.
 func (s *Store) StagedSessions() ([]string, error) { return s.listIDs(stagingPrefix) }
 

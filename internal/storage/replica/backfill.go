@@ -6,7 +6,6 @@ import (
 	"errors"
 	"fmt"
 	"math"
-	"os"
 	"slices"
 	"time"
 
@@ -75,7 +74,7 @@ func (m *Manager) addPieces(ctx context.Context, conn *peer, session string, mer
 			return err
 		}
 	}
-	_ = os.Remove(staging) // it stays if it holds another transfer, which can then be resumed
+	m.store.RemoveStagingIfEmpty(session)
 	return nil
 }
 

@@ -57,6 +57,7 @@ type Store interface {
 	lifecycle.Store
 	InProgress() ([]string, error)
 	StagedSessions() ([]string, error)
+	RemoveStagingIfEmpty(session string)
 	Poster(video string, version int64, size blob.PosterSize) (path string, err error)
 	PutPoster(video string, version int64, size blob.PosterSize, jpeg []byte) error
 	VideosWithPosters() ([]string, error)
