@@ -14,7 +14,7 @@ import (
 // unreachable, "w" witness, "d" draining, "?" not a member, "*" a member outside the Raft
 // configuration, "=" chosen as the only voter.
 func parse(s string) (all []Member, servers []Server) {
-	for _, f := range strings.Fields(s) {
+	for f := range strings.FieldsSeq(s) {
 		id := strings.ToLower(f[:1])
 		m := Member{ID: id, Chosen: strings.Contains(f, "=")}
 		switch {

@@ -3,7 +3,9 @@ package state
 import (
 	"context"
 	"errors"
+	"maps"
 	"reflect"
+	"slices"
 	"testing"
 )
 
@@ -45,9 +47,7 @@ func TestVersions(t *testing.T) {
 				t.Errorf("in common: %+v", got)
 			}
 			before := versions(c.v.Commands)
-			for k, n := range c.v.Schemas {
-				before.Schemas[k] = n
-			}
+			maps.Copy(before.Schemas, c.v.Schemas)
 			if got := c.v.Raised(c.o); !reflect.DeepEqual(got, c.raised) {
 				t.Errorf("raised: %+v", got)
 			}
@@ -101,10 +101,8 @@ type limitedProposer struct {
 
 func (p *limitedProposer) Propose(_ context.Context, c Command) (any, error) {
 	p.proposed = append(p.proposed, c)
-	for _, k := range p.accepts {
-		if k == c {
-			return c.Kind(), p.err
-		}
+	if slices.Contains(p.accepts, c) {
+		return c.Kind(), p.err
 	}
 	return nil, ErrNotYet
 }

@@ -185,9 +185,8 @@ func (l *link) run(ctx context.Context) error {
 	defer context.AfterFunc(ctx, func() { _ = l.conn.CloseWithError(codeBye, "") })()
 	var wg sync.WaitGroup
 	wg.Go(func() {
-		if err := l.readControl(); err != nil {
-			_ = l.conn.CloseWithError(codeProtocol, "") // usually closed already
-		}
+		l.readControl()
+		_ = l.conn.CloseWithError(codeProtocol, "") // usually closed already
 	})
 	if l.kind == kindPeer {
 		wg.Go(l.sendHeartbeats)
@@ -197,13 +196,13 @@ func (l *link) run(ctx context.Context) error {
 	return l.closeError(context.Cause(l.conn.Context()))
 }
 
-// readControl reads frames from the control stream. Only a link of kindPeer sends any after the
-// hello.
-func (l *link) readControl() error {
+// readControl reads frames from the control stream until a read fails. Only a link of kindPeer
+// sends any after the hello.
+func (l *link) readControl() {
 	for {
 		kind, body, err := readFrame(l.reader)
 		if err != nil {
-			return err
+			return
 		}
 		if l.kind == kindPeer {
 			// Every frame counts as a heartbeat.

@@ -62,8 +62,7 @@ func (c *stream) RemoteAddr() net.Addr { return nodeAddr(c.link.peer.id) }
 
 // mapStreamError maps QUIC stream errors to net.ErrClosed and ErrService.
 func mapStreamError(err error) error {
-	var reset *quic.StreamError
-	if errors.As(err, &reset) {
+	if reset, ok := errors.AsType[*quic.StreamError](err); ok {
 		switch {
 		case !reset.Remote:
 			return net.ErrClosed

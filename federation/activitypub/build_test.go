@@ -59,8 +59,6 @@ func publicKey(t testing.TB) string {
 	return text
 }
 
-func ptr[T any](v T) *T { return &v }
-
 // liveInput returns the builder input for a live stream in the given phase.
 func liveInput(phase Phase, permanent bool) VideoFacts {
 	f := VideoFacts{
@@ -178,7 +176,7 @@ func outgoingDocuments(t testing.TB, pem string) map[string]Object {
 		"view-together":    b.ViewViewer(remoteVideo, "7", uuid1, noon.Add(2*time.Minute), remoteActor).Together(30),
 		"view-counter":     b.ViewCounter(b.At.Video(uuid1), "1", uuid1, 42, noon.Add(2*time.Minute), Public, Followers(instance)),
 		"view-nobody":      b.ViewCounter(b.At.Video(uuid1), "1", uuid1, 0, noon.Add(2*time.Minute), Public),
-		"flag":             b.Report("1", alice, remoteVideo, remoteActor, "This is not a song", []string{"spamOrMisleading"}, ptr(int64(2)), ptr(int64(5))),
+		"flag":             b.Report("1", alice, remoteVideo, remoteActor, "This is not a song", []string{"spamOrMisleading"}, new(int64(2)), new(int64(5))),
 		"create-comment":   about(b.Create(alice, comment)),
 		"create-cache":     created,
 		"undo-cache":       b.Undo(created),

@@ -280,8 +280,7 @@ func outcomeLabel(outcome outcomeKind, err error) string {
 // classify converts a request's error, which may be nil, to a delivery result. Permanent errors
 // count as outcomeDone, because a retry would not help.
 func classify(err error) result {
-	var s *fetch.StatusError
-	if errors.As(err, &s) {
+	if s, ok := errors.AsType[*fetch.StatusError](err); ok {
 		r := result{responded: true, minRetryDelay: s.RetryAfter, error: s.Error()}
 		r.unauthorized = s.Status == http.StatusUnauthorized || s.Status == http.StatusForbidden
 		switch {

@@ -168,8 +168,7 @@ func (in *Inbox) handle(r *http.Request) (outcome string, _ error) {
 		defer release()
 	}
 	body, err := io.ReadAll(http.MaxBytesReader(nil, r.Body, maxBodyBytes))
-	var tooLarge *http.MaxBytesError
-	if errors.As(err, &tooLarge) {
+	if _, ok := errors.AsType[*http.MaxBytesError](err); ok {
 		return refuse(http.StatusRequestEntityTooLarge, "activity exceeds the 1 MiB limit", err)
 	} else if err != nil {
 		return refuse(http.StatusBadRequest, "incomplete request body", err)

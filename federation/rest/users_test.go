@@ -2,6 +2,7 @@ package rest
 
 import (
 	"fmt"
+	"maps"
 	"net/http"
 	"strings"
 	"testing"
@@ -42,9 +43,7 @@ func TestUsers(t *testing.T) {
 	s := newFixture(t)
 	create := func(as string, change map[string]any) response {
 		b := map[string]any{"username": "carol", "password": "secret horse", "email": "carol@live.example", "role": 2, "videoQuota": 1000, "videoQuotaDaily": -1}
-		for k, v := range change {
-			b[k] = v
-		}
+		maps.Copy(b, change)
 		return s.do(as, "POST", "/api/v1/users", b)
 	}
 	create("mod", map[string]any{"username": "Not Allowed"}).wantProblem(http.StatusBadRequest, "invalid")

@@ -21,7 +21,7 @@ func TestTitleCharsets(t *testing.T) {
 		{"UTF-16BE", "%00L%00i%00v%00e", "Live"},
 		{"latin1 ISO8859_1 UTF8 unknown ISO-2022-KR", "%C9t%E9%92s", "Été’s"},
 	} {
-		for _, name := range strings.Fields(c.names) {
+		for name := range strings.FieldsSeq(c.names) {
 			got, _ := parseTitle("mode=updinfo&charset=" + name + "&artist=" + c.escaped + "&title=" + c.escaped)
 			if want := c.want + " - " + c.want; got != want {
 				t.Errorf("%s: got %q, want %q", name, got, want)

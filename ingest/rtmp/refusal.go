@@ -100,8 +100,7 @@ func packetRefusal(err error) *refusal {
 // reasonOf returns the metric label for a connection that the server ended, or "" if the client
 // closed it or went idle.
 func reasonOf(err error) string {
-	var r *refusal
-	if errors.As(err, &r) {
+	if r, ok := errors.AsType[*refusal](err); ok {
 		return r.reason
 	}
 	var g *guard.Error

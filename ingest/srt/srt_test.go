@@ -231,7 +231,8 @@ func TestPacketFilterIsNotConfirmed(t *testing.T) {
 		request.PacketFilter = "fec,cols:10"
 		response := call(t, server, request)
 		if response.HandshakeType != want || response.HasFilter {
-			t.Errorf("stream ID %q: got %v with filter %q, want %v without one", streamID, response.HandshakeType, response.PacketFilter, want)
+			t.Errorf("stream ID %q: got %v with filter %q, want %v without one",
+				streamID, response.HandshakeType, response.PacketFilter, want)
 		}
 	}
 }

@@ -154,7 +154,7 @@ func TestLipSync(t *testing.T) {
 		clip.Seconds = seconds + 60 // the pages may be slow to start
 		files[name] = clip.File(t)
 	}
-	for _, file := range strings.Fields(*pulseFiles) {
+	for file := range strings.FieldsSeq(*pulseFiles) {
 		files[filepath.Base(file)] = file
 	}
 	n, b := node.Start(t, moqOptions()), browser.Shared(t)

@@ -213,7 +213,7 @@ func (h *site) checkAnnouncedSizes(uuid string, size int) {
 	dir, master := path.Split(playlist.Href)
 	mirrored, seen := 0, map[string]bool{}
 	for queue := []string{master}; len(queue) > 0; queue = queue[1:] {
-		for _, line := range strings.Fields(string(h.mustGet(waitContext(h.T), dir+queue[0]))) {
+		for line := range strings.FieldsSeq(string(h.mustGet(waitContext(h.T), dir+queue[0]))) {
 			if strings.HasSuffix(line, ".m3u8") {
 				queue = append(queue, line)
 			} else if strings.HasSuffix(line, ".mp4") && !seen[line] {

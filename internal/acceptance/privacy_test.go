@@ -125,7 +125,7 @@ func (h *site) checkMediaAccess(v video, open bool, token string) {
 		}
 		seen[at.String()] = true
 		body := string(h.mustGet(waitContext(h.T), at.String()))
-		if bare := strings.SplitN(at.String(), "?", 2)[0]; !open {
+		if bare, _, _ := strings.Cut(at.String(), "?"); !open {
 			for _, with := range []string{bare, bare + "?videoFileToken=", bare + "?videoFileToken=" + strings.ToUpper(token)} {
 				status, _, err := h.node.Get(waitContext(h.T), with)
 				if err != nil || status != http.StatusForbidden {

@@ -7,6 +7,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"maps"
 	"net/http"
 	"net/url"
 	"regexp"
@@ -149,9 +150,7 @@ func (h *site) expectStatus(a *node.Account, want int, method, path string, body
 func (h *site) createLive(name string, more map[string]any) (video, ingestEndpoint) {
 	h.Helper()
 	body := map[string]any{"name": name, "channelId": h.channel, "privacy": 1, "permanentLive": false, "saveReplay": true}
-	for k, v := range more {
-		body[k] = v
-	}
+	maps.Copy(body, more)
 	var created struct {
 		Video video `json:"video"`
 	}

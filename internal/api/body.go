@@ -43,8 +43,7 @@ func (c *Call) ReadQuery(dst any) error {
 // ConvertDecodeError converts validation errors to an Error, and returns other errors unchanged.
 // The location argument is "body" or "query".
 func ConvertDecodeError(err error, location string) error {
-	var fields schema.FieldErrors
-	if errors.As(err, &fields) {
+	if fields, ok := errors.AsType[schema.FieldErrors](err); ok {
 		return InvalidFields(fields, location)
 	}
 	return err

@@ -54,29 +54,29 @@ func changelogScript(t *testing.T, s *fsmtest.State) {
 		{"create a private stream", func() error {
 			return second(c.CreateLive(ctx, NewLive{UUID: main, ChannelID: bob.ID, Name: "One", Key: "k1", Privacy: Private, Permanent: true, SaveReplay: true, ReplayPrivacy: Unlisted}))
 		}, nil},
-		{"rename it", change(main, VideoChange{Name: ptr("First")}), nil},
-		{"make it public", change(main, VideoChange{Privacy: ptr(Public)}), []News{of(1, main, 1, false)}},
+		{"rename it", change(main, VideoChange{Name: new("First")}), nil},
+		{"make it public", change(main, VideoChange{Privacy: new(Public)}), []News{of(1, main, 1, false)}},
 		{"create a public stream", func() error {
 			return second(c.CreateLive(ctx, NewLive{UUID: other, ChannelID: bob.ID, Name: "Two", Key: "k2", Privacy: Public}))
 		}, []News{of(2, other, 2, false)}},
-		{"change the description", change(main, VideoChange{Description: ptr("d")}), []News{of(3, main, 1, false)}},
-		{"set the same description", change(main, VideoChange{Description: ptr("d")}), nil},
+		{"change the description", change(main, VideoChange{Description: new("d")}), []News{of(3, main, 1, false)}},
+		{"set the same description", change(main, VideoChange{Description: new("d")}), nil},
 		{"tags", change(main, VideoChange{Tags: &[]string{"one"}}), []News{of(4, main, 1, false)}},
-		{"set a poster", change(main, VideoChange{Poster: ptr(int64(2))}), []News{of(5, main, 1, false)}},
+		{"set a poster", change(main, VideoChange{Poster: new(int64(2))}), []News{of(5, main, 1, false)}},
 		{"views", func() error { return c.AddViews(ctx, map[string]int64{main: 2}) }, nil},
 		{"another key", func() error { return second(s.Propose(ctx, rotateKey{main, "k3"})) }, nil},
-		{"another latency", func() error { return second(c.UpdateLive(ctx, main, LiveChange{Latency: ptr(SmallLatency)})) }, []News{of(6, main, 1, false)}},
+		{"another latency", func() error { return second(c.UpdateLive(ctx, main, LiveChange{Latency: new(SmallLatency)})) }, []News{of(6, main, 1, false)}},
 		{"start a broadcast", func() error {
 			return second(c.BeginSession(ctx, NewSession{UUID: session, Video: main, At: s.Now(), MaxLives: 1, MaxUser: 1}))
 		}, []News{of(7, main, 1, false)}},
 		{"end it with a replay", func() error {
 			return second(c.EndSession(ctx, EndSession{UUID: session, At: s.Now(), ReplayUUID: replay, Recording: &Recording{Duration: time.Hour, Bytes: 9}}))
 		}, []News{of(8, main, 1, false)}},
-		{"the replay is public", change(replay, VideoChange{Privacy: ptr(Public)}), []News{of(9, replay, 9, false)}},
-		{"make it unlisted", change(other, VideoChange{Privacy: ptr(Unlisted)}), []News{of(10, other, 2, true)}},
-		{"rename while unlisted", change(other, VideoChange{Name: ptr("Second")}), nil},
-		{"make it private", change(other, VideoChange{Privacy: ptr(Private)}), nil},
-		{"make it public again", change(other, VideoChange{Privacy: ptr(Public)}), []News{of(11, other, 11, false)}},
+		{"the replay is public", change(replay, VideoChange{Privacy: new(Public)}), []News{of(9, replay, 9, false)}},
+		{"make it unlisted", change(other, VideoChange{Privacy: new(Unlisted)}), []News{of(10, other, 2, true)}},
+		{"rename while unlisted", change(other, VideoChange{Name: new("Second")}), nil},
+		{"make it private", change(other, VideoChange{Privacy: new(Private)}), nil},
+		{"make it public again", change(other, VideoChange{Privacy: new(Public)}), []News{of(11, other, 11, false)}},
 		{"another channel", change(other, VideoChange{ChannelID: &gigs.ID}), []News{entry(12, other, 11, false, "bob", "gigs", 2)}},
 		// A follower that has known the video since entry 2, and missed its first removal, must get
 		// this entry too.

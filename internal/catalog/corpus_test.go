@@ -53,11 +53,11 @@ func usersScript(t *testing.T, s *fsmtest.State) {
 	alice := makeUser(t, c, NewUser{Name: "alice", Role: RegularUser, Quota: 1000, DailyQuota: 500})
 	wantRefusal(t, "twice", second(c.CreateUser(ctx, NewUser{Name: "alice"})), ErrNameTaken)
 	s.Advance(time.Hour)
-	assert.NoError(t, second(c.UpdateUser(ctx, root.ID, UserChange{MustChange: ptr(false), PasswordHash: ptr("other"), Display: ptr("Root"), Description: ptr("d")})))
-	wantRefusal(t, "the last", second(c.UpdateUser(ctx, root.ID, UserChange{Role: ptr(Moderator)})), ErrLastAdmin)
-	assert.NoError(t, second(c.proposer.Propose(ctx, updateAccount{Name: "alice", Display: ptr("Alice")})))
+	assert.NoError(t, second(c.UpdateUser(ctx, root.ID, UserChange{MustChange: new(false), PasswordHash: new("other"), Display: new("Root"), Description: new("d")})))
+	wantRefusal(t, "the last", second(c.UpdateUser(ctx, root.ID, UserChange{Role: new(Moderator)})), ErrLastAdmin)
+	assert.NoError(t, second(c.proposer.Propose(ctx, updateAccount{Name: "alice", Display: new("Alice")})))
 	assert.NoError(t, second(c.CreateChannel(ctx, NewChannel{AccountID: alice.Account.ID, Name: "Gigs", Description: "d"})))
-	assert.NoError(t, second(c.UpdateChannel(ctx, "gigs", ChannelChange{Support: ptr("s")})))
+	assert.NoError(t, second(c.UpdateChannel(ctx, "gigs", ChannelChange{Support: new("s")})))
 	token := func(name string, of int64) NewToken {
 		return NewToken{of, "a" + name, "r" + name, s.Now().Add(time.Hour), s.Now().Add(24 * time.Hour)}
 	}
@@ -71,7 +71,7 @@ func usersScript(t *testing.T, s *fsmtest.State) {
 	assert.NoError(t, c.Issue(ctx, token("5", root.ID)))
 	assert.NoError(t, second(c.Secret(ctx, "media.token", func() string { return "secret" })))
 	assert.NoError(t, c.UpdateSettings(ctx, DefaultSettings()))
-	assert.NoError(t, second(c.UpdateUser(ctx, alice.ID, UserChange{Blocked: ptr(true), Reason: ptr("spam")})))
+	assert.NoError(t, second(c.UpdateUser(ctx, alice.ID, UserChange{Blocked: new(true), Reason: new("spam")})))
 	assert.NoError(t, second(c.DeleteChannel(ctx, "gigs")))
 	wantRefusal(t, "the last", second(c.DeleteChannel(ctx, "alice_channel")), ErrLastChannel)
 	assert.NoError(t, second(c.DeleteUser(ctx, alice.ID)))
@@ -118,7 +118,7 @@ func broadcastsScript(t *testing.T, s *fsmtest.State) {
 		Key: "key-3", SaveReplay: true, Privacy: PasswordProtected, PasswordHashes: []string{"p"}, Latency: SmallLatency, Takeover: NewestWins,
 	})
 	wantRefusal(t, "the key", second(c.CreateLive(ctx, NewLive{ChannelID: ch.ID, Name: "Same", Key: "key-3"})), ErrKeyTaken)
-	assert.NoError(t, second(c.UpdateLive(ctx, short.UUID, LiveChange{ReplayPrivacy: ptr(Unlisted)})))
+	assert.NoError(t, second(c.UpdateLive(ctx, short.UUID, LiveChange{ReplayPrivacy: new(Unlisted)})))
 	assert.NoError(t, second(s.Propose(ctx, rotateKey{short.UUID, "key-4"})))
 	start := s.Now()
 	session := func(live, uuid string) string {
@@ -128,7 +128,7 @@ func broadcastsScript(t *testing.T, s *fsmtest.State) {
 		return got.UUID
 	}
 	first := session(short.UUID, "5b0f3c1e-0000-4000-8000-000000000004")
-	wantRefusal(t, "on the air", second(c.UpdateLive(ctx, short.UUID, LiveChange{SaveReplay: ptr(false)})), ErrLiveRunning)
+	wantRefusal(t, "on the air", second(c.UpdateLive(ctx, short.UUID, LiveChange{SaveReplay: new(false)})), ErrLiveRunning)
 	main := session(declared.UUID, "5b0f3c1e-0000-4000-8000-000000000005")
 	s.Advance(time.Hour)
 	recording := &Recording{Duration: 59*time.Minute + time.Millisecond, Bytes: 1500, Width: 1280, Height: 720, Rate: 25, HasVideo: true, HasAudio: true}
@@ -138,8 +138,8 @@ func broadcastsScript(t *testing.T, s *fsmtest.State) {
 	}
 	wantRefusal(t, "no room", second(c.CreateLive(ctx, NewLive{ChannelID: ch.ID, Name: "Full", SaveReplay: true})), ErrQuota)
 	assert.NoError(t, c.AddViews(ctx, map[string]int64{short.UUID: 3, declared.UUID: 4}))
-	assert.NoError(t, second(c.UpdateVideo(ctx, short.UUID, VideoChange{Name: ptr("Other"), Tags: &[]string{"two"}, NSFW: ptr(true), Privacy: ptr(Private), Poster: ptr(int64(1))})))
-	wantRefusal(t, "the name", second(c.UpdateVideo(ctx, declared.UUID, VideoChange{Name: ptr("Other")})), ErrDeclared)
+	assert.NoError(t, second(c.UpdateVideo(ctx, short.UUID, VideoChange{Name: new("Other"), Tags: &[]string{"two"}, NSFW: new(true), Privacy: new(Private), Poster: new(int64(1))})))
+	wantRefusal(t, "the name", second(c.UpdateVideo(ctx, declared.UUID, VideoChange{Name: new("Other")})), ErrDeclared)
 	assert.NoError(t, c.DropRecording(ctx, "5b0f3c1e-0000-4000-8000-000000000007", "no room"))
 	plain := makeLive(t, c, NewLive{UUID: "5b0f3c1e-0000-4000-8000-000000000008", ChannelID: ch.ID, Name: "Plain", Key: "key-5"})
 	ended := session(plain.UUID, "5b0f3c1e-0000-4000-8000-000000000009")

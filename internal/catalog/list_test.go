@@ -209,10 +209,10 @@ func TestVideos(t *testing.T) {
 			f.Privacies = everyPrivacy[random.IntN(3) : 3+random.IntN(3)]
 		}
 		if maybe(4) {
-			f.IsLive = ptr(maybe(2))
+			f.IsLive = new(maybe(2))
 		}
 		if maybe(4) {
-			f.NSFW = ptr(maybe(2))
+			f.NSFW = new(maybe(2))
 		}
 		if maybe(4) {
 			f.Search = []string{"con", "CONCERT hall", "ecl", "  éCLAIR  1 ", "東京", "の夜 東京", "zebra 3", "none"}[random.IntN(8)]

@@ -105,22 +105,22 @@ func TestUpdateLive(t *testing.T) {
 		t.Errorf("replay privacy of an unlisted stream = %d", v.Live.ReplayPrivacy)
 	}
 	// An unset replay privacy follows the stream's privacy.
-	if got, err := c.UpdateVideo(ctx, v.UUID, VideoChange{Privacy: ptr(Private)}); err != nil || got.Live.ReplayPrivacy != Private {
+	if got, err := c.UpdateVideo(ctx, v.UUID, VideoChange{Privacy: new(Private)}); err != nil || got.Live.ReplayPrivacy != Private {
 		t.Errorf("%+v, %v", got.Live, err)
 	}
-	got, err := c.UpdateLive(ctx, v.UUID, LiveChange{ptr(true), ptr(true), ptr(Public), ptr(HighLatency), ptr(NewestWins), nil})
+	got, err := c.UpdateLive(ctx, v.UUID, LiveChange{new(true), new(true), new(Public), new(HighLatency), new(NewestWins), nil})
 	if want := (Live{v.Live.Key, true, true, Public, HighLatency, NewestWins, false, true}); err != nil || *got.Live != want {
 		t.Errorf("%+v, %v; want %+v", got.Live, err, want)
 	}
 	wantRefusal(t, "unknown stream", second(c.UpdateLive(ctx, newUUID(), LiveChange{})), ErrNotFound)
 
 	session := begin(t, c, v.UUID, s.Now())
-	wantRefusal(t, "permanent on the air", second(c.UpdateLive(ctx, v.UUID, LiveChange{Permanent: ptr(false)})), ErrLiveRunning)
-	wantRefusal(t, "replay on the air", second(c.UpdateLive(ctx, v.UUID, LiveChange{SaveReplay: ptr(false)})), ErrLiveRunning)
-	if _, err := c.UpdateLive(ctx, v.UUID, LiveChange{Permanent: ptr(true), SaveReplay: ptr(true), Latency: ptr(SmallLatency)}); err != nil {
+	wantRefusal(t, "permanent on the air", second(c.UpdateLive(ctx, v.UUID, LiveChange{Permanent: new(false)})), ErrLiveRunning)
+	wantRefusal(t, "replay on the air", second(c.UpdateLive(ctx, v.UUID, LiveChange{SaveReplay: new(false)})), ErrLiveRunning)
+	if _, err := c.UpdateLive(ctx, v.UUID, LiveChange{Permanent: new(true), SaveReplay: new(true), Latency: new(SmallLatency)}); err != nil {
 		t.Errorf("update with unchanged values: %v", err)
 	}
-	if _, err := c.UpdateLive(ctx, v.UUID, LiveChange{ReplayPrivacy: ptr(Internal)}); err != nil {
+	if _, err := c.UpdateLive(ctx, v.UUID, LiveChange{ReplayPrivacy: new(Internal)}); err != nil {
 		t.Error(err)
 	}
 	if replay := end(t, c, session.UUID, s.Now().Add(time.Hour), 1); replay.Privacy != Internal {
@@ -145,7 +145,7 @@ func TestQuota(t *testing.T) {
 	full := func(when string) {
 		t.Helper()
 		wantRefusal(t, when+", a new live", second(c.CreateLive(ctx, NewLive{ChannelID: ch.ID, Name: "Second", SaveReplay: true})), ErrQuota)
-		wantRefusal(t, when+", a replay of another", second(c.UpdateLive(ctx, plain.UUID, LiveChange{SaveReplay: ptr(true)})), ErrQuota)
+		wantRefusal(t, when+", a replay of another", second(c.UpdateLive(ctx, plain.UUID, LiveChange{SaveReplay: new(true)})), ErrQuota)
 		// The stream can still run.
 		session := begin(t, c, live.UUID, s.Now())
 		if session.SaveReplay || session.Error != storedQuotaError {
@@ -170,7 +170,7 @@ func TestQuota(t *testing.T) {
 	_, err := c.DeleteVideo(ctx, used.UUID)
 	assert.NoError(t, err)
 	makeLive(t, c, NewLive{ChannelID: ch.ID, Name: "Third", SaveReplay: true})
-	_, err = c.UpdateUser(ctx, alice.ID, UserChange{Quota: ptr(int64(Unlimited)), DailyQuota: ptr(int64(Unlimited))})
+	_, err = c.UpdateUser(ctx, alice.ID, UserChange{Quota: new(int64(Unlimited)), DailyQuota: new(int64(Unlimited))})
 	assert.NoError(t, err)
 	if session := begin(t, c, live.UUID, s.Now()); !session.SaveReplay {
 		t.Errorf("without limit: %+v", session)

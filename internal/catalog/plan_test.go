@@ -157,7 +157,7 @@ func TestListSpeed(t *testing.T) {
 		"by duration":         {VideoFilter{Sort: "-duration"}, public, 10 * time.Millisecond},
 		"logged in":           {VideoFilter{Viewer: Viewer{UserID: 3, Role: RegularUser, LoggedIn: true}}, public + n/20, 10 * time.Millisecond},
 		"an admin's":          {VideoFilter{Viewer: moderator, Privacies: []Privacy{1, 2, 3, 4, 5}}, n, 10 * time.Millisecond},
-		"not sensitive":       {VideoFilter{NSFW: ptr(false)}, public - n/50, 10 * time.Millisecond},
+		"not sensitive":       {VideoFilter{NSFW: new(false)}, public - n/50, 10 * time.Millisecond},
 		"a large channel":     {VideoFilter{Channel: "user0_channel"}, n / 20 * 9, 10 * time.Millisecond},
 		"a large one by name": {VideoFilter{Account: "user0", Sort: "-name"}, n / 20 * 9, 10 * time.Millisecond},
 		"a small one by name": {VideoFilter{Account: "user5", Sort: "-name"}, n / 50, 10 * time.Millisecond},

@@ -49,13 +49,13 @@ func TestProvision(t *testing.T) {
 
 	// Only the configuration changes them.
 	wantRefusal(t, "the key", second(c.RotateKey(ctx, a.UUID)), ErrDeclared)
-	wantRefusal(t, "permanent", second(c.UpdateLive(ctx, a.UUID, LiveChange{Permanent: ptr(false)})), ErrDeclared)
-	wantRefusal(t, "the name", second(c.UpdateVideo(ctx, a.UUID, VideoChange{Name: ptr("Other")})), ErrDeclared)
+	wantRefusal(t, "permanent", second(c.UpdateLive(ctx, a.UUID, LiveChange{Permanent: new(false)})), ErrDeclared)
+	wantRefusal(t, "the name", second(c.UpdateVideo(ctx, a.UUID, VideoChange{Name: new("Other")})), ErrDeclared)
 	wantRefusal(t, "deletion", second(c.DeleteVideo(ctx, a.UUID)), ErrDeclared)
-	if _, err := c.UpdateLive(ctx, a.UUID, LiveChange{Permanent: ptr(true), SaveReplay: ptr(true), Latency: ptr(SmallLatency), Takeover: ptr(NewestWins)}); err != nil {
+	if _, err := c.UpdateLive(ctx, a.UUID, LiveChange{Permanent: new(true), SaveReplay: new(true), Latency: new(SmallLatency), Takeover: new(NewestWins)}); err != nil {
 		t.Error(err)
 	}
-	if _, err := c.UpdateVideo(ctx, a.UUID, VideoChange{Name: ptr("Main stage"), Description: ptr("d"), Privacy: ptr(Unlisted)}); err != nil {
+	if _, err := c.UpdateVideo(ctx, a.UUID, VideoChange{Name: new("Main stage"), Description: new("d"), Privacy: new(Unlisted)}); err != nil {
 		t.Error(err)
 	}
 

@@ -166,18 +166,18 @@ func TestRemoteVideosAreReadOnly(t *testing.T) {
 	put(t, c, r)
 	stored := video(t, c, r.UUID)
 	own := makeLive(t, c, NewLive{ChannelID: firstChannel(t, c, "alice").ID, Name: "Ours"})
-	wantRefusal(t, "a change", second(c.UpdateVideo(ctx, stored.UUID, VideoChange{Name: ptr("Mine")})), ErrRemote)
+	wantRefusal(t, "a change", second(c.UpdateVideo(ctx, stored.UUID, VideoChange{Name: new("Mine")})), ErrRemote)
 	wantRefusal(t, "a deletion", second(c.DeleteVideo(ctx, stored.UUID)), ErrRemote)
 	wantRefusal(t, "an encoder", second(c.BeginSession(ctx, NewSession{Video: stored.UUID, At: stored.Published, MaxLives: Unlimited, MaxUser: Unlimited})), ErrNotFound)
 	wantRefusal(t, "a key", second(c.RotateKey(ctx, stored.UUID)), ErrNotFound)
-	wantRefusal(t, "a live's settings", second(c.UpdateLive(ctx, stored.UUID, LiveChange{SaveReplay: ptr(true)})), ErrNotFound)
+	wantRefusal(t, "a live's settings", second(c.UpdateLive(ctx, stored.UUID, LiveChange{SaveReplay: new(true)})), ErrNotFound)
 	wantRefusal(t, "a live in a channel", second(c.CreateLive(ctx, NewLive{ChannelID: stored.Channel.ID, Name: "Mine"})), ErrNotFound)
 	wantRefusal(t, "a video moved there", second(c.UpdateVideo(ctx, own.UUID, VideoChange{ChannelID: &stored.Channel.ID})), ErrNotFound)
 	wantRefusal(t, "a channel of an account", second(c.CreateChannel(ctx, NewChannel{AccountID: stored.Channel.Account.ID, Name: "mine"})), ErrNotFound)
-	wantRefusal(t, "a channel's name", second(c.UpdateChannel(ctx, stored.Channel.Name, ChannelChange{DisplayName: ptr("Mine")})), ErrRemote)
+	wantRefusal(t, "a channel's name", second(c.UpdateChannel(ctx, stored.Channel.Name, ChannelChange{DisplayName: new("Mine")})), ErrRemote)
 	wantRefusal(t, "a channel's deletion", second(c.DeleteChannel(ctx, stored.Channel.Name)), ErrRemote)
-	wantRefusal(t, "an account's name", second(c.proposer.Propose(ctx, updateAccount{Name: stored.Channel.Account.Name, Display: ptr("Mine")})), ErrRemote)
-	wantRefusal(t, "a privacy", second(c.UpdateVideo(ctx, own.UUID, VideoChange{Privacy: ptr(RemotePublic)})), ErrInvalid)
+	wantRefusal(t, "an account's name", second(c.proposer.Propose(ctx, updateAccount{Name: stored.Channel.Account.Name, Display: new("Mine")})), ErrRemote)
+	wantRefusal(t, "a privacy", second(c.UpdateVideo(ctx, own.UUID, VideoChange{Privacy: new(RemotePublic)})), ErrInvalid)
 	wantRefusal(t, "a name", second(c.CreateUser(ctx, NewUser{Name: "bob@tube.example"})), ErrInvalid)
 	wantRefusal(t, "a log-in", third(c.UserByName(ctx, stored.Channel.Account.Name)), ErrNotFound)
 	for what, err := range map[string]error{
@@ -242,7 +242,7 @@ func TestListByLocality(t *testing.T) {
 		"others'":         {VideoFilter{Locality: RemoteOnly}, "3 2 1"},
 		"all":             {VideoFilter{Locality: LocalAndRemote}, "3 2 ours 1"},
 		"by name":         {VideoFilter{Locality: LocalAndRemote, Sort: "name"}, "1 2 3 ours"},
-		"lives":           {VideoFilter{Locality: LocalAndRemote, IsLive: ptr(true)}, "2 ours"},
+		"lives":           {VideoFilter{Locality: LocalAndRemote, IsLive: new(true)}, "2 ours"},
 		"by words":        {VideoFilter{Locality: LocalAndRemote, Search: "harb"}, "3 2 ours 1"},
 		"ours by words":   {VideoFilter{Search: "harb"}, "ours"},
 		"by tag":          {VideoFilter{Locality: LocalAndRemote, Tags: []string{"boats"}}, "3 2 1"},

@@ -55,7 +55,7 @@ func rolloverScript(t *testing.T, s *fsmtest.State) {
 			t.Errorf("RolledSessions after %v more: %d, %v; want %d", elapsed, len(got), err, want)
 		}
 	}
-	_, err := c.UpdateVideo(ctx, v.UUID, VideoChange{Privacy: ptr(Private)})
+	_, err := c.UpdateVideo(ctx, v.UUID, VideoChange{Privacy: new(Private)})
 	assert.NoError(t, err)
 	if got, err := c.WithdrawnBroadcasts(ctx, v.UUID); err != nil || !slices.Contains(got, first.UUID) {
 		t.Errorf("the broadcast's post was not withdrawn: %v, %v", got, err)

@@ -44,7 +44,7 @@ func TestBeginSession(t *testing.T) {
 	}
 	wantRefusal(t, "unknown stream", second(c.BeginSession(ctx, NewSession{Video: newUUID()})), ErrNotFound)
 	wantRefusal(t, "a UUID in use", second(s.Propose(ctx, beginSession{session.UUID, lives[1].UUID, 1, Unlimited, Unlimited, false})), &state.Refusal{Code: "constraint"})
-	_, err = c.UpdateUser(ctx, alice.ID, UserChange{Blocked: ptr(true)})
+	_, err = c.UpdateUser(ctx, alice.ID, UserChange{Blocked: new(true)})
 	assert.NoError(t, err)
 	_, err = s.Propose(ctx, provisionStreams{"n1", []declaredData{{UUID: lives[2].UUID, Alias: "a", Name: "Three", Key: "k"}}})
 	assert.NoError(t, err)
@@ -99,7 +99,7 @@ func TestEndOneTimeStream(t *testing.T) {
 				t.Errorf("%s: %+v, %v; want %+v", name, got, err, wantSession)
 			}
 		}
-		if _, total, err := c.Videos(ctx, VideoFilter{Tags: []string{"keep"}, IsLive: ptr(false)}); total != 1 || err != nil {
+		if _, total, err := c.Videos(ctx, VideoFilter{Tags: []string{"keep"}, IsLive: new(false)}); total != 1 || err != nil {
 			t.Errorf("%d are listed, %v", total, err)
 		}
 	})
@@ -159,7 +159,7 @@ func TestPermanent(t *testing.T) {
 		ChannelID: ch.ID, Name: name, Description: "d", Tags: []string{"keep"}, Category: 3, NSFW: true, NoDownload: true,
 		Permanent: true, SaveReplay: true, ReplayPrivacy: Unlisted, Privacy: Internal,
 	})
-	_, err := c.UpdateVideo(ctx, live.UUID, VideoChange{Poster: ptr(int64(4))})
+	_, err := c.UpdateVideo(ctx, live.UUID, VideoChange{Poster: new(int64(4))})
 	assert.NoError(t, err)
 	session := begin(t, c, live.UUID, at)
 	replay := end(t, c, session.UUID, at.Add(time.Hour), 7)

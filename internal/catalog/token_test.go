@@ -59,16 +59,16 @@ func TestTokens(t *testing.T) {
 		t.Errorf("%d tokens; want 2", n)
 	}
 	// Renaming keeps sessions. Changing the password ends the other sessions.
-	if _, err := c.UpdateUser(ctx, alice.ID, UserChange{Display: ptr("A")}); err != nil || count(t, c, "token") != 2 {
+	if _, err := c.UpdateUser(ctx, alice.ID, UserChange{Display: new("A")}); err != nil || count(t, c, "token") != 2 {
 		t.Errorf("%d tokens, %v", count(t, c, "token"), err)
 	}
-	if _, err := c.UpdateUser(ctx, alice.ID, UserChange{PasswordHash: ptr("x"), KeepToken: "a-6"}); err != nil {
+	if _, err := c.UpdateUser(ctx, alice.ID, UserChange{PasswordHash: new("x"), KeepToken: "a-6"}); err != nil {
 		t.Error(err)
 	}
 	if _, err := c.TokenByAccess(ctx, "a-6"); err != nil || count(t, c, "token") != 1 {
 		t.Errorf("%d tokens, %v", count(t, c, "token"), err)
 	}
-	if _, err := c.UpdateUser(ctx, alice.ID, UserChange{Blocked: ptr(true), KeepToken: "a-6"}); err != nil || count(t, c, "token") != 0 {
+	if _, err := c.UpdateUser(ctx, alice.ID, UserChange{Blocked: new(true), KeepToken: "a-6"}); err != nil || count(t, c, "token") != 0 {
 		t.Errorf("a blocked user has %d tokens, %v", count(t, c, "token"), err)
 	}
 	wantRefusal(t, "blocked user", c.Issue(ctx, token(alice, "8", 1, 1)), ErrBlocked)
@@ -76,7 +76,7 @@ func TestTokens(t *testing.T) {
 		t.Error(err)
 	}
 	makeUser(t, c, NewUser{Name: "other"})
-	if _, err := c.UpdateUser(ctx, root.ID, UserChange{Role: ptr(RegularUser)}); err != nil || count(t, c, "token") != 0 {
+	if _, err := c.UpdateUser(ctx, root.ID, UserChange{Role: new(RegularUser)}); err != nil || count(t, c, "token") != 0 {
 		t.Errorf("%d tokens after another role, %v", count(t, c, "token"), err)
 	}
 }

@@ -35,7 +35,7 @@ func uploadsScript(t *testing.T, s *fsmtest.State) {
 	}
 	wantRefusal(t, "uploads in progress count", c.CheckQuota(ctx, ch.Account.UserID, 301, s.Now()), ErrQuota)
 	wantRefusal(t, "another", second(c.CreateUpload(ctx, NewUpload{UUID: input.UUID, ChannelID: ch.ID, Name: "Film"})), ErrUUIDTaken)
-	assert.NoError(t, second(c.UpdateVideo(ctx, input.UUID, VideoChange{Name: ptr("Film 2")})))
+	assert.NoError(t, second(c.UpdateVideo(ctx, input.UUID, VideoChange{Name: new("Film 2")})))
 	assert.NoError(t, c.FailUpload(ctx, input.UUID, changelogIDs[0], "by somebody who has it no more"))
 	assert.NoError(t, c.FailUpload(ctx, input.UUID, input.Session, "away\n"))
 	if all, err := c.UnfinishedUploads(ctx); err != nil || !reflect.DeepEqual(all, []Upload{{input.UUID, input.Session, "n1", "away"}}) || len(changesAfter(t, c, 0)) > 0 {

@@ -40,13 +40,13 @@ func TestUsers(t *testing.T) {
 		"same name":                {second(c.CreateUser(ctx, NewUser{Name: "alice"})), ErrNameTaken},
 		"name of a channel":        {second(c.CreateUser(ctx, NewUser{Name: "alice_channel"})), ErrNameTaken},
 		"same address":             {second(c.CreateUser(ctx, NewUser{Name: "bob", Email: "root@example.ORG"})), ErrEmailTaken},
-		"change to a used address": {second(c.UpdateUser(ctx, alice.ID, UserChange{Email: ptr("root@example.org")})), ErrEmailTaken},
+		"change to a used address": {second(c.UpdateUser(ctx, alice.ID, UserChange{Email: new("root@example.org")})), ErrEmailTaken},
 		"update an unknown user":   {second(c.UpdateUser(ctx, 99, UserChange{})), ErrNotFound},
 		"read an unknown user":     {second(c.User(ctx, 99)), ErrNotFound},
 		"unknown name":             {third(c.UserByName(ctx, "")), ErrNotFound},
 		"unknown address":          {third(c.UserByName(ctx, "@")), ErrNotFound},
-		"demote the last":          {second(c.UpdateUser(ctx, root.ID, UserChange{Role: ptr(Moderator)})), ErrLastAdmin},
-		"block the last":           {second(c.UpdateUser(ctx, root.ID, UserChange{Blocked: ptr(true)})), ErrLastAdmin},
+		"demote the last":          {second(c.UpdateUser(ctx, root.ID, UserChange{Role: new(Moderator)})), ErrLastAdmin},
+		"block the last":           {second(c.UpdateUser(ctx, root.ID, UserChange{Blocked: new(true)})), ErrLastAdmin},
 		"delete the last":          {second(c.DeleteUser(ctx, root.ID)), ErrLastAdmin},
 		"delete an unknown user":   {second(c.DeleteUser(ctx, 99)), ErrNotFound},
 	} {
@@ -55,8 +55,8 @@ func TestUsers(t *testing.T) {
 
 	s.Advance(time.Hour)
 	changed, err := c.UpdateUser(ctx, alice.ID, UserChange{
-		Email: ptr("alice@example.org"), Role: ptr(Admin), Quota: ptr(int64(7)), DailyQuota: ptr(int64(8)), MustChange: ptr(true),
-		Display: ptr("Alice A."), Description: ptr("Hello."), PasswordHash: ptr("new"),
+		Email: new("alice@example.org"), Role: new(Admin), Quota: new(int64(7)), DailyQuota: new(int64(8)), MustChange: new(true),
+		Display: new("Alice A."), Description: new("Hello."), PasswordHash: new("new"),
 	})
 	assert.NoError(t, err)
 	want = alice
@@ -69,12 +69,12 @@ func TestUsers(t *testing.T) {
 		t.Errorf("%+v, %s, %v", u, hash, err)
 	}
 	// There is another admin now, until that one is blocked.
-	blocked, err := c.UpdateUser(ctx, root.ID, UserChange{Blocked: ptr(true), Reason: ptr("spam")})
+	blocked, err := c.UpdateUser(ctx, root.ID, UserChange{Blocked: new(true), Reason: new("spam")})
 	if err != nil || !blocked.Blocked || blocked.Reason != "spam" {
 		t.Errorf("%+v, %v", blocked, err)
 	}
 	wantRefusal(t, "the other is blocked", second(c.DeleteUser(ctx, alice.ID)), ErrLastAdmin)
-	if u, err := c.UpdateUser(ctx, root.ID, UserChange{Blocked: ptr(false)}); err != nil || u.Blocked || u.Reason != "" {
+	if u, err := c.UpdateUser(ctx, root.ID, UserChange{Blocked: new(false)}); err != nil || u.Blocked || u.Reason != "" {
 		t.Errorf("%+v, %v", u, err)
 	}
 	if gone, err := c.DeleteUser(ctx, alice.ID); err != nil || len(gone.Videos) != 0 {
@@ -94,7 +94,7 @@ func TestListUsers(t *testing.T) {
 		s.Advance(time.Minute)
 		makeUser(t, c, NewUser{Name: name, Email: fmt.Sprintf("%c@example.org", 'z'-i), Role: Role(i % 3)})
 	}
-	_, err := c.UpdateUser(ctx, 3, UserChange{Blocked: ptr(true)})
+	_, err := c.UpdateUser(ctx, 3, UserChange{Blocked: new(true)})
 	assert.NoError(t, err)
 	for _, tc := range []struct {
 		f     UserFilter
@@ -111,8 +111,8 @@ func TestListUsers(t *testing.T) {
 		{UserFilter{Search: "%"}, []string{}, 0},
 		{UserFilter{Search: `\`}, []string{}, 0},
 		{UserFilter{Search: "z@EXAMPLE"}, []string{"carol"}, 1},
-		{UserFilter{Blocked: ptr(true)}, []string{"bob"}, 1},
-		{UserFilter{Blocked: ptr(false), Sort: "id"}, []string{"carol", "alice", "eve_1", "eve_2"}, 4},
+		{UserFilter{Blocked: new(true)}, []string{"bob"}, 1},
+		{UserFilter{Blocked: new(false), Sort: "id"}, []string{"carol", "alice", "eve_1", "eve_2"}, 4},
 	} {
 		users, total, err := c.Users(ctx, tc.f)
 		names := []string{}
@@ -167,10 +167,10 @@ func TestChannels(t *testing.T) {
 		wantRefusalAs(t, name, tc.err, tc.want)
 	}
 	s.Advance(time.Hour)
-	if got, err := c.UpdateChannel(ctx, "gigs-2", ChannelChange{DisplayName: ptr("Gigs")}); err != nil || got.DisplayName != "Gigs" || got.Description != "d" || !got.Updated.After(ch.Updated) {
+	if got, err := c.UpdateChannel(ctx, "gigs-2", ChannelChange{DisplayName: new("Gigs")}); err != nil || got.DisplayName != "Gigs" || got.Description != "d" || !got.Updated.After(ch.Updated) {
 		t.Errorf("%+v, %v", got, err)
 	}
-	account, err := state.Do[Account](ctx, c.proposer, updateAccount{Name: "ALICE", Description: ptr("x")})
+	account, err := state.Do[Account](ctx, c.proposer, updateAccount{Name: "ALICE", Description: new("x")})
 	if err != nil || account.Description != "x" || account.DisplayName != "alice" {
 		t.Errorf("%+v, %v", account, err)
 	}

@@ -12,8 +12,6 @@ import (
 // text returns a string of n characters.
 func text(n int) string { return strings.Repeat("x", n) }
 
-func ptr[T any](v T) *T { return &v }
-
 // TestInvalid gives every field an invalid value.
 func TestInvalid(t *testing.T) {
 	t.Parallel()
@@ -59,36 +57,36 @@ func TestInvalid(t *testing.T) {
 		"quota":                 {newUser(NewUser{Name: "bob", Quota: -2}), "-1 for no limit"},
 		"daily quota":           {newUser(NewUser{Name: "bob", DailyQuota: -2}), "-1 for no limit"},
 
-		"user role":        {second(c.UpdateUser(ctx, u.ID, UserChange{Role: ptr(Role(-1))})), "role"},
-		"user email":       {second(c.UpdateUser(ctx, u.ID, UserChange{Email: ptr("@")})), "email"},
-		"user reason":      {second(c.UpdateUser(ctx, u.ID, UserChange{Reason: ptr(text(251))})), "250"},
-		"user display":     {second(c.UpdateUser(ctx, u.ID, UserChange{Display: ptr(" ")})), "at least 1"},
-		"user description": {second(c.UpdateUser(ctx, u.ID, UserChange{Description: ptr(text(1001))})), "1000"},
+		"user role":        {second(c.UpdateUser(ctx, u.ID, UserChange{Role: new(Role(-1))})), "role"},
+		"user email":       {second(c.UpdateUser(ctx, u.ID, UserChange{Email: new("@")})), "email"},
+		"user reason":      {second(c.UpdateUser(ctx, u.ID, UserChange{Reason: new(text(251))})), "250"},
+		"user display":     {second(c.UpdateUser(ctx, u.ID, UserChange{Display: new(" ")})), "at least 1"},
+		"user description": {second(c.UpdateUser(ctx, u.ID, UserChange{Description: new(text(1001))})), "1000"},
 
 		"channel name":        {second(c.CreateChannel(ctx, NewChannel{AccountID: u.Account.ID, Name: "a b"})), "hyphen"},
 		"channel reserved":    {second(c.CreateChannel(ctx, NewChannel{AccountID: u.Account.ID, Name: "PeerTube"})), "choose another"},
-		"channel display":     {second(c.UpdateChannel(ctx, channel.Name, ChannelChange{DisplayName: ptr("")})), "at least 1"},
-		"channel description": {second(c.UpdateChannel(ctx, channel.Name, ChannelChange{Description: ptr(text(1001))})), "1000"},
-		"channel support":     {second(c.UpdateChannel(ctx, channel.Name, ChannelChange{Support: ptr(text(1001))})), "1000"},
+		"channel display":     {second(c.UpdateChannel(ctx, channel.Name, ChannelChange{DisplayName: new("")})), "at least 1"},
+		"channel description": {second(c.UpdateChannel(ctx, channel.Name, ChannelChange{Description: new(text(1001))})), "1000"},
+		"channel support":     {second(c.UpdateChannel(ctx, channel.Name, ChannelChange{Support: new(text(1001))})), "1000"},
 
-		"name short":            {change(VideoChange{Name: ptr("ab")}), "at least 3"},
-		"name blank":            {change(VideoChange{Name: ptr("a    ")}), "at least 3"},
-		"name long":             {change(VideoChange{Name: ptr(text(121))}), "121 characters: shorten it to 120"},
-		"name long in UTF-16":   {change(VideoChange{Name: ptr(strings.Repeat("🐟", 61))}), "122 characters"},
-		"name with NUL":         {change(VideoChange{Name: ptr("abc\x00")}), "U+0000"},
-		"description long":      {change(VideoChange{Description: ptr(text(10001))}), "10000"},
-		"description with bell": {change(VideoChange{Description: ptr("a\a")}), "U+0007"},
-		"support long":          {change(VideoChange{Support: ptr(text(1001))}), "1000"},
-		"category":              {change(VideoChange{Category: ptr(int64(-1))}), "category"},
-		"licence":               {change(VideoChange{Licence: ptr(int64(-1))}), "licence"},
-		"language":              {change(VideoChange{Language: ptr("en us")}), "en or fr"},
+		"name short":            {change(VideoChange{Name: new("ab")}), "at least 3"},
+		"name blank":            {change(VideoChange{Name: new("a    ")}), "at least 3"},
+		"name long":             {change(VideoChange{Name: new(text(121))}), "121 characters: shorten it to 120"},
+		"name long in UTF-16":   {change(VideoChange{Name: new(strings.Repeat("🐟", 61))}), "122 characters"},
+		"name with NUL":         {change(VideoChange{Name: new("abc\x00")}), "U+0000"},
+		"description long":      {change(VideoChange{Description: new(text(10001))}), "10000"},
+		"description with bell": {change(VideoChange{Description: new("a\a")}), "U+0007"},
+		"support long":          {change(VideoChange{Support: new(text(1001))}), "1000"},
+		"category":              {change(VideoChange{Category: new(int64(-1))}), "category"},
+		"licence":               {change(VideoChange{Licence: new(int64(-1))}), "licence"},
+		"language":              {change(VideoChange{Language: new("en us")}), "en or fr"},
 		"tags many":             {change(VideoChange{Tags: &[]string{"aa", "bb", "cc", "dd", "ee", "ff"}}), "at most 5"},
 		"tag short":             {change(VideoChange{Tags: &[]string{"a"}}), "at least 2"},
 		"tag long":              {change(VideoChange{Tags: &[]string{text(31)}}), "30"},
-		"privacy":               {change(VideoChange{Privacy: ptr(Privacy(6))}), "privacy"},
-		"comments":              {change(VideoChange{Comments: ptr(0)}), "comments"},
-		"protected by nothing":  {change(VideoChange{Privacy: ptr(PasswordProtected)}), "at least one password"},
-		"passwords many":        {change(VideoChange{PasswordHashes: ptr(make([]string, 101))}), "at most 100"},
+		"privacy":               {change(VideoChange{Privacy: new(Privacy(6))}), "privacy"},
+		"comments":              {change(VideoChange{Comments: new(0)}), "comments"},
+		"protected by nothing":  {change(VideoChange{Privacy: new(PasswordProtected)}), "at least one password"},
+		"passwords many":        {change(VideoChange{PasswordHashes: new(make([]string, 101))}), "at most 100"},
 
 		"live UUID":           {newLive(NewLive{UUID: "x"}), "UUID"},
 		"live name":           {newLive(NewLive{Name: "ab"}), "at least 3"},
@@ -99,9 +97,9 @@ func TestInvalid(t *testing.T) {
 		"live latency":        {newLive(NewLive{Latency: 4}), "latency"},
 		"live takeover":       {newLive(NewLive{Takeover: 2}), "second encoder"},
 		"live without secret": {newLive(NewLive{Privacy: PasswordProtected}), "at least one password"},
-		"change latency":      {second(c.UpdateLive(ctx, live.UUID, LiveChange{Latency: ptr(Latency(0))})), "latency"},
-		"change replay":       {second(c.UpdateLive(ctx, live.UUID, LiveChange{ReplayPrivacy: ptr(Privacy(9))})), "replay privacy"},
-		"change takeover":     {second(c.UpdateLive(ctx, live.UUID, LiveChange{Takeover: ptr(Takeover(-1))})), "second encoder"},
+		"change latency":      {second(c.UpdateLive(ctx, live.UUID, LiveChange{Latency: new(Latency(0))})), "latency"},
+		"change replay":       {second(c.UpdateLive(ctx, live.UUID, LiveChange{ReplayPrivacy: new(Privacy(9))})), "replay privacy"},
+		"change takeover":     {second(c.UpdateLive(ctx, live.UUID, LiveChange{Takeover: new(Takeover(-1))})), "second encoder"},
 
 		"session UUID": {second(c.BeginSession(ctx, NewSession{UUID: "x", Video: live.UUID})), "UUID"},
 		"replay UUID":  {second(c.EndSession(ctx, EndSession{ReplayUUID: "x"})), "UUID"},
@@ -161,7 +159,7 @@ func TestNormalization(t *testing.T) {
 	if got := truncateUTF16("abc", 3); got != "abc" {
 		t.Errorf("fit gave %q", got)
 	}
-	if _, err := c.UpdateVideo(ctx, v.UUID, VideoChange{Name: ptr(text(120)), Support: ptr(text(1000)), Tags: &[]string{}, Language: ptr("")}); err != nil {
+	if _, err := c.UpdateVideo(ctx, v.UUID, VideoChange{Name: new(text(120)), Support: new(text(1000)), Tags: &[]string{}, Language: new("")}); err != nil {
 		t.Error(err)
 	}
 }

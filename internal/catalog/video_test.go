@@ -55,7 +55,7 @@ func TestVideoByRef(t *testing.T) {
 		wantRefusal(t, ref, second(c.Video(ctx, ref)), ErrNotFound)
 	}
 	// A change invalidates the cache.
-	_, err = c.UpdateVideo(ctx, a.UUID, VideoChange{Name: ptr("Other")})
+	_, err = c.UpdateVideo(ctx, a.UUID, VideoChange{Name: new("Other")})
 	assert.NoError(t, err)
 	if v := video(t, c, "1"); v.Name != "Other" {
 		t.Errorf("stale name %q", v.Name)
@@ -72,9 +72,9 @@ func TestUpdateVideo(t *testing.T) {
 	s.Advance(48 * time.Hour)
 	original := time.Date(1999, 12, 31, 23, 0, 0, 0, time.UTC)
 	got, err := c.UpdateVideo(ctx, v.UUID, VideoChange{
-		Name: ptr("Two"), Description: ptr("d"), Support: ptr("s"), Category: ptr(int64(4)), Licence: ptr(int64(2)), Language: ptr("fr"),
-		Tags: &[]string{"aa", "bb"}, NSFW: ptr(true), Comments: ptr(2), Download: ptr(false), ChannelID: ptr(firstChannel(t, c, "bob").ID),
-		Original: &original, Aspect: ptr(int64(13333)), Poster: ptr(int64(3)),
+		Name: new("Two"), Description: new("d"), Support: new("s"), Category: new(int64(4)), Licence: new(int64(2)), Language: new("fr"),
+		Tags: &[]string{"aa", "bb"}, NSFW: new(true), Comments: new(2), Download: new(false), ChannelID: new(firstChannel(t, c, "bob").ID),
+		Original: &original, Aspect: new(int64(13333)), Poster: new(int64(3)),
 	})
 	assert.NoError(t, err)
 	want := v
@@ -97,7 +97,7 @@ func TestUpdateVideo(t *testing.T) {
 		t.Errorf("%d videos have the old tag, %v", total, err)
 	}
 	wantRefusal(t, "no video", second(c.UpdateVideo(ctx, newUUID(), VideoChange{})), ErrNotFound)
-	wantRefusal(t, "no channel", second(c.UpdateVideo(ctx, v.UUID, VideoChange{ChannelID: ptr(int64(99))})), ErrNotFound)
+	wantRefusal(t, "no channel", second(c.UpdateVideo(ctx, v.UUID, VideoChange{ChannelID: new(int64(99))})), ErrNotFound)
 }
 
 // TestAccess checks the counter of access changes.
@@ -115,16 +115,16 @@ func TestAccess(t *testing.T) {
 		passwords []string
 		published time.Time
 	}{
-		{VideoChange{Name: ptr("Two")}, 0, []string{}, published},
-		{VideoChange{Privacy: ptr(Public)}, 0, []string{}, published},
+		{VideoChange{Name: new("Two")}, 0, []string{}, published},
+		{VideoChange{Privacy: new(Public)}, 0, []string{}, published},
 		{VideoChange{PasswordHashes: &[]string{"a"}}, 0, []string{}, published}, // a public video has none
-		{VideoChange{Privacy: ptr(PasswordProtected), PasswordHashes: &[]string{"a", "b"}}, 1, []string{"a", "b"}, published},
-		{VideoChange{Privacy: ptr(PasswordProtected)}, 1, []string{"a", "b"}, published},
+		{VideoChange{Privacy: new(PasswordProtected), PasswordHashes: &[]string{"a", "b"}}, 1, []string{"a", "b"}, published},
+		{VideoChange{Privacy: new(PasswordProtected)}, 1, []string{"a", "b"}, published},
 		{VideoChange{PasswordHashes: &[]string{"a", "b"}}, 1, []string{"a", "b"}, published},
 		{VideoChange{PasswordHashes: &[]string{"c"}}, 2, []string{"c"}, published},
-		{VideoChange{Privacy: ptr(Private)}, 3, []string{}, published},
-		{VideoChange{Privacy: ptr(Unlisted)}, 4, []string{}, s.Now()}, // first published
-		{VideoChange{Privacy: ptr(Internal)}, 5, []string{}, s.Now()},
+		{VideoChange{Privacy: new(Private)}, 3, []string{}, published},
+		{VideoChange{Privacy: new(Unlisted)}, 4, []string{}, s.Now()}, // first published
+		{VideoChange{Privacy: new(Internal)}, 5, []string{}, s.Now()},
 	} {
 		got, err := c.UpdateVideo(ctx, v.UUID, step.change)
 		assert.NoError(t, err)
@@ -135,7 +135,7 @@ func TestAccess(t *testing.T) {
 			t.Errorf("step %d: passwords %q, %v; want %q", i, hashes, err, step.passwords)
 		}
 	}
-	wantRefusal(t, "the last password", second(c.UpdateVideo(ctx, v.UUID, VideoChange{Privacy: ptr(PasswordProtected), PasswordHashes: &[]string{}})), ErrInvalid)
+	wantRefusal(t, "the last password", second(c.UpdateVideo(ctx, v.UUID, VideoChange{Privacy: new(PasswordProtected), PasswordHashes: &[]string{}})), ErrInvalid)
 	if hashes, err := c.PasswordHashes(ctx, newUUID()); len(hashes) != 0 || err != nil {
 		t.Errorf("%q, %v", hashes, err)
 	}

@@ -76,8 +76,7 @@ func TestErrorMessages(t *testing.T) {
 			t.Errorf("%+v: want an error and no Config: %v", tc, err)
 			continue
 		}
-		var m Problems
-		if !errors.As(err, &m) {
+		if _, ok := errors.AsType[Problems](err); !ok {
 			t.Errorf("%+v: wrong error type: %v", tc, err)
 		}
 		for _, given := range []string{tc.file, strings.Join(tc.args, " "), strings.Join(tc.environ, " ")} {

@@ -32,7 +32,7 @@ func TestGroupsOnEveryNode(t *testing.T) {
 			if got != want || !strings.HasSuffix(got, last+"\n") || !strings.Contains(got, "TARGETDURATION:8\n") {
 				t.Fatalf("%s is\n%s\nwant this, ending in %s:\n%s", playlist, got, last, want)
 			}
-			for _, file := range strings.Fields(got) {
+			for file := range strings.FieldsSeq(got) {
 				if file[0] == '#' {
 					continue
 				}

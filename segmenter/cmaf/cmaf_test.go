@@ -46,7 +46,7 @@ func tracks() []media.Track {
 			PPS: []byte{0x68, 0xcb, 0x8c, 0xb2},
 		}}},
 		{ID: 2, Timescale: 48000, Codec: testCodec{media.Audio, &codecs.MPEG4Audio{Config: mpeg4audio.AudioSpecificConfig{
-			Type: mpeg4audio.ObjectTypeAACLC, SampleRate: 48000, ChannelConfig: 2, ChannelCount: 2,
+			Type: mpeg4audio.ObjectTypeAACLC, SampleRate: 48000, ChannelConfig: 2,
 		}}}},
 	}
 }

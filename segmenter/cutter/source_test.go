@@ -46,7 +46,7 @@ func videoTrack() media.Track {
 
 // audioTrack is AAC-LC, stereo.
 func audioTrack(rate int) media.Track {
-	asc := mpeg4audio.AudioSpecificConfig{Type: mpeg4audio.ObjectTypeAACLC, SampleRate: rate, ChannelConfig: 2, ChannelCount: 2}
+	asc := mpeg4audio.AudioSpecificConfig{Type: mpeg4audio.ObjectTypeAACLC, SampleRate: rate, ChannelConfig: 2}
 	return media.Track{
 		ID: audioID, Timescale: uint32(rate), Language: "und",
 		Codec: testCodec{media.Audio, &codecs.MPEG4Audio{Config: asc}},

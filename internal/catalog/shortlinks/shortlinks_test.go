@@ -60,7 +60,7 @@ func script(t *testing.T, db *fsmtest.State) {
 	add(one, Link{"fete-dete", true}, nil)
 	leads("fete-dete", "one")
 
-	for _, name := range strings.Fields("aaa bbb ccc ddd") {
+	for name := range strings.FieldsSeq("aaa bbb ccc ddd") {
 		add(one, Link{name, true}, nil)
 	}
 	add(one, Link{"eee", true}, ErrLimit)

@@ -191,7 +191,7 @@ func TestBackoffOnNamedNode(t *testing.T) {
 func TestPartsFollowIngestNode(t *testing.T) {
 	split := func(value string) map[string]string {
 		parts := map[string]string{}
-		for _, part := range strings.Fields(value) {
+		for part := range strings.FieldsSeq(value) {
 			parts[part] = part
 		}
 		return parts

@@ -228,7 +228,7 @@ func fittingBytes(face font.Face, s string, width int) int {
 func initials(texts ...string) string {
 	for _, s := range texts {
 		var found []rune
-		for _, word := range strings.Fields(s) {
+		for word := range strings.FieldsSeq(s) {
 			for _, r := range word {
 				if unicode.IsLetter(r) || unicode.IsDigit(r) {
 					found = append(found, unicode.ToUpper(r))

@@ -216,8 +216,7 @@ func (c *Client) roundTrip(ctx context.Context, r *Request, u *url.URL, limit in
 	}
 	resp, err := c.http.Do(req)
 	if err != nil {
-		var outer *url.Error
-		if errors.As(err, &outer) {
+		if outer, ok := errors.AsType[*url.Error](err); ok {
 			err = outer.Err // the wrapper repeats the full URL
 		}
 		return nil, nil, err

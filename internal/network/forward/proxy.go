@@ -6,6 +6,7 @@ import (
 	"errors"
 	"fmt"
 	"io"
+	"maps"
 	"net"
 	"net/http"
 	"net/url"
@@ -101,9 +102,7 @@ func (p *Proxy) Pass(w http.ResponseWriter, r *http.Request, node string) error 
 	defer resp.Body.Close()
 	stripHeaders(resp.Header)
 	h := w.Header()
-	for name, values := range resp.Header {
-		h[name] = values
-	}
+	maps.Copy(h, resp.Header)
 	w.WriteHeader(resp.StatusCode)
 	n, err := copyResponse(w, resp.Body)
 	p.bytes.Add(float64(n))

@@ -2,6 +2,7 @@ package viewer
 
 import (
 	"errors"
+	"maps"
 	"strings"
 	"sync"
 	"sync/atomic"
@@ -70,9 +71,7 @@ func (c *Counters) ErrorCauses() map[string]int {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	out := map[string]int{}
-	for k, v := range c.causes {
-		out[k] = v
-	}
+	maps.Copy(out, c.causes)
 	return out
 }
 

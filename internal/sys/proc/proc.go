@@ -100,7 +100,7 @@ func processTree(pid int, except []int) []int {
 		files, _ := filepath.Glob(fmt.Sprintf("/proc/%d/task/*/children", out[i]))
 		for _, f := range files {
 			b, _ := os.ReadFile(f)
-			for _, w := range strings.Fields(string(b)) {
+			for w := range strings.FieldsSeq(string(b)) {
 				if n, err := strconv.Atoi(w); err == nil && !slices.Contains(except, n) {
 					out = append(out, n)
 				}

@@ -31,7 +31,7 @@ func ApacheWebDAV(tb testing.TB, address, dir, username, password string) *Progr
 	hash := sha1.Sum([]byte(password))
 	users := writeConfig(tb, "users", username+":{SHA}"+base64.StdEncoding.EncodeToString(hash[:])+"\n")
 	var text strings.Builder
-	for _, name := range strings.Fields("mpm_event auth_basic authn_core authn_file authz_core authz_user dav dav_fs") {
+	for name := range strings.FieldsSeq("mpm_event auth_basic authn_core authn_file authz_core authz_user dav dav_fs") {
 		fmt.Fprintf(&text, "LoadModule %s_module /usr/lib/apache2/modules/mod_%[1]s.so\n", name)
 	}
 	fmt.Fprintf(&text, `ServerName localhost

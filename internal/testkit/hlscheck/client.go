@@ -115,7 +115,7 @@ func (c *client) checkCommonHeaders(r *response, length int) {
 // maxAge returns a response's cache lifetime in seconds. It returns false if the header sets no
 // lifetime, which would let caches choose their own.
 func maxAge(cacheControl string) (seconds int, ok bool) {
-	for _, d := range strings.Split(cacheControl, ",") {
+	for d := range strings.SplitSeq(cacheControl, ",") {
 		switch d = strings.TrimSpace(d); {
 		case d == "no-cache" || d == "no-store":
 			return 0, true

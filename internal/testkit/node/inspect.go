@@ -150,7 +150,7 @@ func (n *Node) SuspendChildren() error {
 			continue // the thread has ended
 		}
 		err = errors.Join(err, readErr)
-		for _, s := range strings.Fields(string(text)) {
+		for s := range strings.FieldsSeq(string(text)) {
 			pid, atoiErr := strconv.Atoi(s)
 			err = errors.Join(err, atoiErr)
 			if atoiErr == nil {

@@ -75,8 +75,7 @@ func (h *fixture) begin(l broadcast.Live) broadcast.OpenBroadcast {
 }
 
 func reason(err error) string {
-	var r *broadcast.Refusal
-	if errors.As(err, &r) {
+	if r, ok := errors.AsType[*broadcast.Refusal](err); ok {
 		return r.Reason
 	}
 	return ""

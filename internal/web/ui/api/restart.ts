@@ -9,7 +9,7 @@ const getBoot = () => call<Reply<"getBoot">>("GET", "/api/v1/shoal/boot", { bare
 
 /** Calls `get` until it returns something that is `done`. It ignores failures, because the node is down meanwhile. */
 export async function pollUntil<T>(get: () => Promise<T>, done: (value: T) => boolean): Promise<T> {
-  for (const deadline = performance.now() + restartTimeout; performance.now() < deadline; ) {
+  for (const deadline = performance.now() + restartTimeout; performance.now() < deadline;) {
     await new Promise((resolve) => setTimeout(resolve, pollInterval));
     const value = await get().catch(ignoreFailure);
     if (value !== undefined && done(value)) return value;

@@ -54,7 +54,7 @@ export class Reader {
 
   private async read(size: number): Promise<Bytes> {
     const bytes = new Uint8Array(size);
-    for (let filled = 0; filled < size; ) {
+    for (let filled = 0; filled < size;) {
       if (this.rest.length === 0) {
         const { value } = await this.source.read();
         if (!value) throw new Error("end of stream");

@@ -25,7 +25,7 @@ export function musicWarning(uuid: string, name: string): HTMLElement {
   }
 
   const fix = actionButton("station.music.fix", "strong", failure, async () => {
-    for (let left = 1; left > 0; )
+    for (let left = 1; left > 0;)
       left = showCount(await call<Count>("POST", `${api}/music-replays/withdraw`, { patience: 60_000 }));
     notice.replaceChildren(text("p", "station.music.fixed"));
     notice.dispatchEvent(new Event("withdrawn"));

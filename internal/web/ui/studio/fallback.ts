@@ -18,7 +18,7 @@ async function choices(): Promise<HTMLOptGroupElement[]> {
   const me = await getMe();
   const playlists = me ? await getPlaylistsOf(me.username) : [];
   const videos = [];
-  for (let total = 1; videos.length < Math.min(total, 1000); ) {
+  for (let total = 1; videos.length < Math.min(total, 1000);) {
     const page = await getMyVideos({ start: videos.length, count: 100, isLive: false, exceptTracks: true });
     videos.push(...page.data);
     total = page.data.length > 0 ? page.total : 0;

@@ -58,7 +58,7 @@ export class Transfer {
     connection: (lost: boolean) => void,
   ): Promise<string | undefined> {
     const { file, url } = this;
-    for (let lost = false; this.sent.uuid === undefined; ) {
+    for (let lost = false; this.sent.uuid === undefined;) {
       try {
         this.sent = await (lost ? askUpload(url, file, stop) : sendPiece(url, file, this.sent.have, stop, progress));
         if (lost) connection(false);
