@@ -158,6 +158,9 @@ UNINSTRUMENTED := modernc.org/sqlite/lib modernc.org/libc/... modernc.org/memory
 	golang.org/x/crypto/argon2 $(addprefix crypto/internal/fips140/,bigmod edwards25519/... mlkem nistec/...) \
 	image/... golang.org/x/image/...
 export TEST_RACE_FLAGS := -race $(UNINSTRUMENTED:%=-gcflags=%=-race=false)
+# Without instrumentation, the compiler calls allocators that do not tell the detector about reused
+# memory, which then reports false races. This turns those allocators off.
+export TEST_RACE_ENV := CGO_ENABLED=1 GOEXPERIMENT=nosizespecializedmalloc
 
 .PHONY: test test-binaries test-go test-web test-race test-browser test-acceptance test-boards
 test: ## install the prerequisites, then run test-go and test-web (.ci/run checks everything)
@@ -194,7 +197,7 @@ RACE_MARKS := $(RACED) && !(e2e || pages || boards)
 .PHONY: compile-race compile-releases compile-boards
 compile-race: deps test-binaries
 	@packages=$$(build/test/testrun -list -marks '$(RACE_MARKS)' $(PKG) | cut -d ' ' -f 1 | uniq); \
-		CGO_ENABLED=1 $(LAZY_GC) $(PROGRESS) go list -export -test -f '{{""}}' $(TEST_RACE_FLAGS) $$packages
+		$(TEST_RACE_ENV) $(LAZY_GC) $(PROGRESS) go list -export -test -f '{{""}}' $(TEST_RACE_FLAGS) $$packages
 
 # This fills the cache from which the upgrade tests take the last release, the last one that wrote
 # unrecorded talks to disk, and the last one that left several codecs in a replay.
@@ -208,7 +211,7 @@ compile-boards: deps-go
 
 # By default, the race detector sleeps for a second when a process exits.
 test-race: deps test-binaries ## run the tests of concurrent packages with the race detector (PKG, ARGS)
-	@$(COARSE_TIMERS) CGO_ENABLED=1 GORACE=atexit_sleep_ms=0 \
+	@$(COARSE_TIMERS) $(TEST_RACE_ENV) GORACE=atexit_sleep_ms=0 \
 		$(call gotest,$(RACE_MARKS),$(PKG)) $(TEST_RACE_FLAGS) $(PACKAGE_FLAGS) $(ARGS)
 
 test-browser: deps test-binaries ## run the web UI's tests in Chromium (ARGS)

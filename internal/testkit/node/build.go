@@ -80,13 +80,15 @@ func (b *sharedBinary) path(tb testing.TB) string {
 // build compiles cmd/shoal with the same compiler settings as make, to share its build cache.
 func build(output string, race bool, ldflags string, flags ...string) error {
 	args := []string{"build", "-trimpath", "-buildvcs=false", "-ldflags=-s -w " + ldflags, "-o", output}
-	cgo := "CGO_ENABLED=0"
+	env := "CGO_ENABLED=0"
 	if race {
-		raceFlags := cmp.Or(os.Getenv("TEST_RACE_FLAGS"), "-race") // set by the Makefile
-		args, cgo = append(args, strings.Fields(raceFlags)...), "CGO_ENABLED=1"
+		// The Makefile sets both variables.
+		raceFlags := cmp.Or(os.Getenv("TEST_RACE_FLAGS"), "-race")
+		args = append(args, strings.Fields(raceFlags)...)
+		env = cmp.Or(os.Getenv("TEST_RACE_ENV"), "CGO_ENABLED=1")
 	}
 	cmd := exec.Command("go", slices.Concat(args, flags, []string{"./cmd/shoal"})...)
-	cmd.Dir, cmd.Env = testenv.Path("."), append(os.Environ(), cgo)
+	cmd.Dir, cmd.Env = testenv.Path("."), append(os.Environ(), strings.Fields(env)...)
 	if out, err := cmd.CombinedOutput(); err != nil {
 		return fmt.Errorf("%w\n%s", err, out)
 	}
