@@ -19,11 +19,12 @@ type Hub struct {
 
 	mu      sync.RWMutex
 	streams map[media.LiveID]*Stream
+	pinned  map[media.LiveID]bool // see Pin
 }
 
 // NewHub returns an empty Hub. cfg must be valid.
 func NewHub(cfg Config) *Hub {
-	return &Hub{cfg: cfg, streams: map[media.LiveID]*Stream{}}
+	return &Hub{cfg: cfg, streams: map[media.LiveID]*Stream{}, pinned: map[media.LiveID]bool{}}
 }
 
 // Stream returns the stream with the given ID, if the hub has it.
@@ -75,11 +76,26 @@ func (h *Hub) HasLive() bool {
 	return slices.ContainsFunc(h.Streams(), func(s *Stream) bool { return !s.Info().Ended })
 }
 
-// Drop removes s from the hub, unless another stream has already replaced it.
+// Pin keeps Drop from removing a stream until Unpin. A node pins the streams that it ingests: its
+// source continues the stream that it has relayed so far, and the relay learns of that only later.
+func (h *Hub) Pin(id media.LiveID) {
+	h.mu.Lock()
+	defer h.mu.Unlock()
+	h.pinned[id] = true
+}
+
+// Unpin ends a Pin.
+func (h *Hub) Unpin(id media.LiveID) {
+	h.mu.Lock()
+	defer h.mu.Unlock()
+	delete(h.pinned, id)
+}
+
+// Drop removes s from the hub, unless it is pinned or another stream has already replaced it.
 func (h *Hub) Drop(s *Stream) {
 	h.mu.Lock()
 	defer h.mu.Unlock()
-	if h.streams[s.id] == s {
+	if h.streams[s.id] == s && !h.pinned[s.id] {
 		delete(h.streams, s.id)
 	}
 }

@@ -39,6 +39,7 @@ func startDemo(t *testing.T, flags ...string) *runningDemo {
 	defer stdout.Close()
 	data := t.TempDir()
 	args := []string{"demo", "--http", "127.0.0.1:0", "--rtmp", "127.0.0.1:0", "--cluster.listen", "127.0.0.1:0"}
+	args = append(args, "--log.level", "info") // to explain a failure
 	cmd := exec.CommandContext(t.Context(), process.Binary(t), append(args, flags...)...)
 	cmd.Env = []string{"PATH=" + data, "HOME=" + data, "TMPDIR=" + data}
 	cmd.Stdout, cmd.Stderr = stdout, t.Output()

@@ -185,6 +185,7 @@ type feed struct {
 
 func (n *node) begin(t testing.TB, epoch media.Epoch) *feed {
 	t.Helper()
+	n.Hub.Pin(id)
 	f := &feed{t: t, epoch: epoch, size: 500, s: n.Hub.Open(id, media.Position{Segment: 1})}
 	f.run()
 	return f

@@ -92,8 +92,7 @@ func (f *followedStream) run() {
 		case <-r.stopping.Done():
 		}
 	}
-	const dropStream = false // the relay is closing, and leaves the hub as it is
-	f.unregister(dropStream)
+	f.unregister()
 }
 
 // trySources tries the nodes in order until one supplies the stream, and relays from that node
@@ -158,8 +157,10 @@ func (f *followedStream) removeIfDone() bool {
 	if !idle && !abandoned {
 		return false
 	}
-	dropStream := !f.isIngest // on the ingest node, the stream belongs to the encoder's session
-	f.remove(dropStream)
+	delete(f.relay.follows, f.id)
+	if f.stream != nil {
+		f.relay.Hub.Drop(f.stream) // the hub keeps it if this node has become the ingest node
+	}
 	return true
 }
 
@@ -176,19 +177,11 @@ func (f *followedStream) isHeld() bool {
 	return f.held
 }
 
-func (f *followedStream) unregister(dropStream bool) {
+// unregister removes f from a relay that is closing. It leaves the hub as it is.
+func (f *followedStream) unregister() {
 	f.relay.mu.Lock()
 	defer f.relay.mu.Unlock()
-	f.remove(dropStream)
-}
-
-// remove deletes f from the relay and, if dropStream is set, drops its stream from the hub.
-// The caller must hold the relay's lock.
-func (f *followedStream) remove(dropStream bool) {
 	delete(f.relay.follows, f.id)
-	if dropStream && f.stream != nil {
-		f.relay.Hub.Drop(f.stream)
-	}
 }
 
 // ensureStream returns the stream, creating it in the hub if necessary.

@@ -218,6 +218,30 @@ func TestOwnerFailover(t *testing.T) {
 	})
 }
 
+// A standby without viewers is idle as soon as its hold ends, which may be before the relay has
+// noticed that the encoder is now on this node.
+func TestTakeoverByIdleStandby(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		w := newTestCluster(t)
+		defer w.close()
+		a, b := w.node("a", ""), w.node("b", "")
+		w.own("a")
+		a.begin(t, one).frames(333)
+		b.Hold(id)
+		time.Sleep(2 * idleTimeout)
+		synctest.Wait()
+
+		w.own("b")
+		g := b.begin(t, two)
+		b.Release(id)
+		g.frames(60)
+		time.Sleep(2 * idleTimeout)
+		if s, _ := b.Hub.Stream(id); s != g.s {
+			t.Error("the relay dropped the encoder's stream")
+		}
+	})
+}
+
 // TestSilentSource checks that a connected but silent source is replaced in about a second.
 func TestSilentSource(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {

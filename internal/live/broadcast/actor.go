@@ -294,6 +294,7 @@ func (a *actor) beginBroadcast(ctx context.Context, settings *Live, now time.Tim
 
 // openStream finds or creates the stream, and returns the position at which the new epoch starts.
 func (a *actor) openStream(ctx context.Context, claimed media.Position) (*live.Stream, media.Position) {
+	a.lives.Hub.Pin(a.id) // until the actor is dropped
 	stream := a.lives.Hub.Open(a.id, claimed)
 	current := stream.Position()
 	// cluster returns nil if there are no other nodes.

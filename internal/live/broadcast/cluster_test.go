@@ -390,6 +390,25 @@ func TestShadowRecordingSurvivesTakeover(t *testing.T) {
 	})
 }
 
+// The relay drops the streams that nobody watches, but must not drop one that an encoder feeds.
+func TestIngestedStreamIsPinned(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		h := newClusterFixture(t, nil)
+		relayed := h.hub.Open(id, media.Position{})
+		s := h.publish()
+		h.hub.Drop(relayed)
+		if _, ok := h.hub.Stream(id); !ok {
+			t.Fatal("the stream was dropped while an encoder fed it")
+		}
+		s.Close(CleanStop)
+		time.Sleep(2 * endedRetention)
+		h.hub.Drop(h.hub.Open(id, media.Position{}))
+		if _, ok := h.hub.Stream(id); ok {
+			t.Error("the stream is still pinned after its broadcast")
+		}
+	})
+}
+
 func TestBroadcastEndedRemotelyRestarts(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		h := newClusterFixture(t, nil)

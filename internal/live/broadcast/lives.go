@@ -182,6 +182,7 @@ func (l *Lives) dropActor(a *actor) {
 		return
 	}
 	delete(l.actors, a.id)
+	l.Hub.Unpin(a.id)
 	if l.shadowStates[a.id] != nil || l.InUse != nil && l.InUse(a.id) {
 		l.orphans[a.id] = time.Now() // sweepOrphans checks it again later
 		return

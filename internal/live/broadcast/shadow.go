@@ -255,6 +255,7 @@ func (l *Lives) dropActorKeepStream(a *actor) {
 	l.mu.Lock()
 	if l.actors[a.id] == a {
 		delete(l.actors, a.id)
+		l.Hub.Unpin(a.id)
 	}
 	l.mu.Unlock()
 	l.markOrphaned(a.id)
