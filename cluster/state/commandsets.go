@@ -17,8 +17,9 @@ const (
 	CommandSet040           = 8  // Shoal 0.4.0
 	CommandSet050           = 9  // Shoal 0.5.0
 	CommandSet060           = 10 // Shoal 0.6.0
+	CommandSet070           = 11 // Shoal 0.7.0
 
-	// CommandSet070 is for the commands that are added after 0.6.0. Like any set, it can become
+	// CommandSet080 is for the commands that are added after 0.7.0. Like any set, it can become
 	// active only if a command is registered with it.
-	CommandSet070 = 11
+	CommandSet080 = 12
 )

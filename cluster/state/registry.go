@@ -32,6 +32,7 @@ type Registry struct {
 
 	kinds   map[string]commandKind
 	schemas []Schema
+	steps   []string // of SharedSchema; "" for a step that is not registered
 	guards  []Guard
 
 	essential []string // command names passed to MarkEssential
@@ -95,7 +96,8 @@ func (r *Registry) Essential(kind string) bool {
 	return slices.Contains(r.essential, name)
 }
 
-// AddSchema registers a package's schema. It panics if the package already has one.
+// AddSchema registers a released package's schema. It panics if the package already has one. New
+// migrations use AddStep.
 func (r *Registry) AddSchema(s Schema) {
 	for _, o := range r.schemas {
 		if o.Package == s.Package {
@@ -117,7 +119,7 @@ func (r *Registry) Versions() Versions {
 	for _, k := range r.kinds {
 		v.Commands = max(v.Commands, k.since)
 	}
-	for _, s := range r.schemas {
+	for _, s := range r.Schemas() {
 		v.Schemas[s.Package] = len(s.Steps)
 	}
 	return v
@@ -126,8 +128,15 @@ func (r *Registry) Versions() Versions {
 // Since returns the command set that introduced kind, or 0 if kind is not registered.
 func (r *Registry) Since(kind string) int { return r.kinds[kind].since }
 
-// Schemas lists the schemas in the order of their registration.
-func (r *Registry) Schemas() []Schema { return slices.Clone(r.schemas) }
+// Schemas lists the schemas in the order in which they migrate: that of their registration, and then
+// SharedSchema.
+func (r *Registry) Schemas() []Schema {
+	all := slices.Clone(r.schemas)
+	if len(r.steps) > 0 {
+		all = append(all, Schema{Package: SharedSchema, Steps: slices.Clone(r.steps)})
+	}
+	return all
+}
 
 // Kinds lists the kinds of commands in alphabetical order.
 func (r *Registry) Kinds() []string {

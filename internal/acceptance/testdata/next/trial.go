@@ -29,9 +29,8 @@ func (n note) Apply(tx *state.Tx) (any, error) {
 // registerTrial registers the command and its table.
 func registerTrial(reg *state.Registry) {
 	reg.AddSince(reg.Versions().Commands+1, note{})
-	reg.AddSchema(state.Schema{Package: "trial", Steps: []string{
-		`CREATE TABLE trial_note (id INTEGER PRIMARY KEY, text TEXT NOT NULL, at INTEGER NOT NULL) STRICT`,
-	}})
+	next := state.Step(reg.Versions().Schemas[state.SharedSchema] + 1)
+	reg.AddStep(next, `CREATE TABLE trial_note (id INTEGER PRIMARY KEY, text TEXT NOT NULL, at INTEGER NOT NULL) STRICT`)
 }
 
 func attachTrial(n *site) error {
