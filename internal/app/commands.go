@@ -115,6 +115,7 @@ func commands(version string) *state.Registry {
 	replaylanguages.Register(reg)
 	catalog.RegisterDropouts(reg)
 	aircheck.Register(reg)
+	talks.RegisterReviews(reg)
 	markEssential(reg)
 	return reg
 }
