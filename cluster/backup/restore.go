@@ -20,6 +20,7 @@ import (
 	"shoal/cluster/session"
 	"shoal/cluster/state"
 	"shoal/internal/sys/diskio"
+	"shoal/internal/sys/effect/precondition"
 )
 
 // ErrNotEmpty means that the directory to restore into is not empty.
@@ -229,7 +230,9 @@ func (t Target) resetMembership(ctx context.Context, stage string, result Restor
 		return nil, err
 	}
 	defer func() { err = errors.Join(err, node.Close()) }()
-	ctx = cluster.WithoutDiskTimeout(ctx)
+	// The caller's preconditions, such as a valid login, are about the running node's state. They mean
+	// nothing in the restored one.
+	ctx = cluster.WithoutDiskTimeout(precondition.Without(ctx))
 	if err := node.Ready(ctx); err != nil {
 		return nil, err
 	}
