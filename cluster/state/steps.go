@@ -13,6 +13,7 @@ type Step int
 // The steps of Shoal 0.8.0.
 const (
 	StepReviews Step = iota + 1
+	StepScreening
 )
 
 // AddStep registers the SQL of a step. It panics if the step is invalid or already registered.

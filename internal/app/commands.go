@@ -116,6 +116,7 @@ func commands(version string) *state.Registry {
 	catalog.RegisterDropouts(reg)
 	aircheck.Register(reg)
 	talks.RegisterReviews(reg)
+	talks.RegisterScreening(reg)
 	markEssential(reg)
 	return reg
 }

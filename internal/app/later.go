@@ -95,3 +95,8 @@ func (l *laterParts) languageAccessRules(ctx context.Context, id media.LiveID) (
 func (l *laterParts) replayZone(ctx context.Context, id media.LiveID) (*time.Location, error) {
 	return l.calendar.Get().ReplayZone(ctx, id)
 }
+
+// hasCalendar implements register.Options.HasCalendar.
+func (l *laterParts) hasCalendar(ctx context.Context, stream string) (bool, error) {
+	return l.calendar.Get().Has(ctx, stream)
+}

@@ -230,6 +230,7 @@ func (n *streams) buildBroadcasts(languageStore *languages.Store) {
 	reg := register.New(n.catalog, n.replicas, register.Options{
 		Now: n.cluster.Now, Presenter: n.stations.Login, Shows: shows, OnReplay: n.replaySaved,
 		Talks: n.talks, LengthFrom: n.replicas.LengthFrom, Zone: n.later.replayZone, IsClockConfirmed: n.isClockConfirmed,
+		HasCalendar: n.later.hasCalendar,
 	})
 	n.register = reg
 	rehearsals := register.Rehearsals{Register: reg, Catalog: n.offline}

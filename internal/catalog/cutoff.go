@@ -72,6 +72,9 @@ func (c Cutoff) AudienceStart() uint64 { return c.audienceStart }
 // TalkStart returns the segment at which the crew last started or finished a talk, or 0.
 func (c Cutoff) TalkStart() uint64 { return c.talkStart }
 
+// PlansRefusal reports whether the stream's program has a refused talk, or one that may be refused.
+func (c Cutoff) PlansRefusal() bool { return c.plansUnrecorded }
+
 // ForbidsThumbnail reports whether a live frame might show a talk that must not be recorded. It is
 // enough that the program has such a talk: the crew may start it late, and a frame that a
 // browser has captured carries no flag.
@@ -120,6 +123,10 @@ func (c *Catalog) Cutoff(ctx context.Context, uuid string) (Cutoff, error) {
 		}
 		// Also restrict the talks whose speaker may have refused a recording.
 		cut, err = withDoubts(ctx, q, v.ID, cut)
+		if err != nil {
+			return Cutoff{}, err
+		}
+		cut, err = withNeighbors(ctx, q, v.ID, cut)
 		if err != nil {
 			return Cutoff{}, err
 		}
@@ -196,8 +203,7 @@ func talksCutoff(ctx context.Context, q state.Querier, stream *Video) (c Cutoff,
 	if err != nil {
 		return c, err
 	}
-	c.plansUnrecorded, err = state.Value[bool](ctx, q, "program", `SELECT EXISTS (SELECT 1 FROM talk_program p, json_each(p.talks) talk
-		WHERE p.video_id = ? AND talk.value ->> 'doNotRecord')`, stream.ID)
+	c.plansUnrecorded, err = plansRefusal(ctx, q, stream.ID)
 	if err != nil {
 		return c, err
 	}

@@ -284,6 +284,7 @@ type LineupTalk struct {
 	Speakers    string    `json:"speakers"`
 	Start       time.Time `json:"start"`
 	DoNotRecord bool      `json:"doNotRecord"`
+	Break       bool      `json:"break,omitempty" doc:"It is saved privately, although it has doNotRecord."`
 }
 
 // Password is the request to change the caller's password.

@@ -88,9 +88,9 @@ func (s *Source) Lineup(ctx context.Context, stream int64) (*shape.Lineup, error
 	}, nil
 }
 
-func lineupTalk(t *talks.Talk) *shape.LineupTalk {
+func lineupTalk(t *program.Entry) *shape.LineupTalk {
 	if t == nil {
 		return nil
 	}
-	return &shape.LineupTalk{ID: t.ID, Title: t.Title, Speakers: t.Speakers, Start: t.Start, DoNotRecord: t.DoNotRecord}
+	return &shape.LineupTalk{ID: t.ID, Title: t.Title, Speakers: t.Speakers, Start: t.Start, DoNotRecord: t.DoNotRecord, Break: t.Break}
 }

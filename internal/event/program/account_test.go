@@ -168,25 +168,6 @@ func TestBreaksKeepToTheirTime(t *testing.T) {
 	})
 }
 
-func TestBreakForms(t *testing.T) {
-	for want, titles := range map[verdict]string{
-		surelyBreak: "Refreshment break|Getränkepause|Koffiepauze",
-		probablyBreak: "Wellness break|Mid-morning nutrition break (15 min)|Yoga break in the park|Gala dinner|Virtual coffee break|" +
-			"Health break & posters|Pause gourmande|Pausa de hidratación|Almuerzo ligero",
-		probablyTalk: "How to break a build|Take a break|Why builds break|Career break|Health break - Ana Silva",
-		surelyTalk:   "Mesh networks|Breaking changes|Tropopause",
-	} {
-		for title := range strings.SplitSeq(titles, "|") {
-			if got := judgeTitle(title, ""); got != want {
-				t.Errorf("%q: got verdict %d, want %d", title, got, want)
-			}
-		}
-	}
-	if got := judgeTitle("Summer break", "Ana Silva"); got != probablyTalk {
-		t.Errorf("with a speaker: got verdict %d", got)
-	}
-}
-
 func TestNumbersBesideDates(t *testing.T) {
 	for label := range strings.SplitSeq("May 18 (Day 2)|18 May - day 2|Day 2 - May 18|May 18, 2030 (Day 2)|18.5. (Tag 2)|18 mai (J2)|"+
 		"18 May, 2nd day|2. Tag: 18. Mai|May 18 (Day 2 of 3)|May 18, track 1|Día 18 de mayo|Dia 18/05/2030|Saturday 18/5 Day 02", "|") {

@@ -7,6 +7,7 @@ import (
 	"slices"
 	"strings"
 
+	"shoal/internal/catalog/breaktitle"
 	"shoal/internal/event/talks"
 )
 
@@ -45,7 +46,7 @@ func (im *importer) add(room string, t talks.Talk, isBreakInFile bool) error {
 		im.reserve(room, t.Start, t.Start)
 		return err
 	}
-	seemsBreak := isBreakInFile || isBreak(t.Title, t.Speakers)
+	seemsBreak := isBreakInFile || breaktitle.IsBreak(t.Title, t.Speakers)
 	// Entries with the same title are numbered. One that is left out counts too, so that the later ones
 	// keep their IDs.
 	t.ID = im.newID(t, seemsBreak)
@@ -79,7 +80,7 @@ func (im *importer) add(room string, t talks.Talk, isBreakInFile bool) error {
 // askAboutTitle asks if a title leaves open whether the entry is a break, or mentions a cancellation.
 // isBreakInFile says that the file calls the entry a break.
 func (im *importer) askAboutTitle(t talks.Talk, isBreakInFile bool) {
-	if isUnsureBreak(t.Title, t.Speakers) && !isBreakInFile {
+	if breaktitle.IsUnsure(t.Title, t.Speakers) && !isBreakInFile {
 		im.ask(askBreak, im.row)
 	}
 	if mentionsCancellation(t.Title) {

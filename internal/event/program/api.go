@@ -6,7 +6,7 @@
 // with a row for each time and a column for each room. The second request merges those rooms into the
 // stored programs (see mergeFile).
 //
-// An entry with DoNotRecord is either a break (see IsBreak) or a "refusal": its speaker has refused a
+// An entry with DoNotRecord is either a break (see talks.Talk.IsBreak) or a "refusal": its speaker has refused a
 // recording. A refusal must follow its talk through edits and imports, even to another room or title.
 // A talk that may be the refused one is "in doubt", and its replay stays private until a person has
 // decided. If it is another talk, the two are "told apart", and the doubt is "settled".
@@ -85,10 +85,16 @@ type talkChoice struct {
 
 // Current is what guests see as Now and Next.
 type Current struct {
-	Now      *talks.Talk `json:"now"`
-	Next     *talks.Talk `json:"next"`
-	Count    int         `json:"count" doc:"The number of talks in the program."`
-	Revision int64       `json:"-"`
+	Now      *Entry `json:"now"`
+	Next     *Entry `json:"next"`
+	Count    int    `json:"count" doc:"The number of talks in the program."`
+	Revision int64  `json:"-"`
+}
+
+// Entry is a talk or a break, without its abstract.
+type Entry struct {
+	talks.Talk
+	Break bool `json:"break,omitempty" doc:"It is saved privately, although it has doNotRecord."`
 }
 
 type talkList struct {
@@ -96,7 +102,7 @@ type talkList struct {
 	Talks    []talks.Talk      `json:"talks"`
 	Now      *talks.Talk       `json:"now"`
 	Next     *talks.Talk       `json:"next" doc:"It is a break only while a talk is running."`
-	Breaks   []string          `json:"breaks" doc:"The IDs of the breaks. They have doNotRecord, and the title of a break or an import's mark."`
+	Breaks   []string          `json:"breaks" doc:"The IDs of the breaks. They have doNotRecord, but are saved privately like any time between talks."`
 	Replays  []talkReplay      `json:"replays" doc:"Oldest first. Guests get only the replays that are listed for them."`
 	Doubts   []talks.OpenDoubt `json:"doubts,omitempty" doc:"The talks that are recorded privately until decideTalk is called. Only for those who run the stream."`
 }
@@ -215,7 +221,14 @@ func (r *Routes) Current(ctx context.Context, stream int64) (Current, error) {
 	if err != nil {
 		return Current{}, err
 	}
-	return Current{Now: withoutAbstract(p.Now), Next: withoutAbstract(p.Next), Count: len(p.Talks), Revision: p.Revision}, nil
+	return Current{Now: entryOf(p.Now), Next: entryOf(p.Next), Count: len(p.Talks), Revision: p.Revision}, nil
+}
+
+func entryOf(t *talks.Talk) *Entry {
+	if t == nil {
+		return nil
+	}
+	return &Entry{Talk: *withoutAbstract(t), Break: t.IsBreak()}
 }
 
 // withoutAbstract keeps the state that is pushed to every guest small.
@@ -293,7 +306,7 @@ func (r *Routes) admitWithdrawal(c *api.Call, withdraws func(*snapshot) bool) er
 }
 
 func isUnrecorded(all []talks.Talk, id string) bool {
-	return slices.ContainsFunc(all, func(t talks.Talk) bool { return t.ID == id && t.DoNotRecord })
+	return slices.ContainsFunc(all, func(t talks.Talk) bool { return t.ID == id && t.IsRefused() })
 }
 
 func (r *Routes) save(c *api.Call, _ *api.None, body *programChange) (talkList, error) {
@@ -331,11 +344,11 @@ func (r *Routes) stopRecordingIfMarked(c *api.Call, edited []talks.Talk) error {
 	if err != nil {
 		return err
 	}
-	if p.Now == nil || p.Now.DoNotRecord || !r.o.Lives.IsLocal(c.Video.LiveID()) {
+	if p.Now == nil || p.InUnrecordedTalk() || !r.o.Lives.IsLocal(c.Video.LiveID()) {
 		return nil
 	}
 	for _, talk := range edited {
-		if talk.ID == p.Now.ID && talk.DoNotRecord {
+		if talk.ID == p.Now.ID && talk.IsRefused() && !p.Now.IsBreak() {
 			return r.startTalk(c, talk)
 		}
 	}
@@ -386,7 +399,7 @@ func sortTalks(all []talks.Talk) {
 // start starts the chosen talk. An empty choice finishes the current talk.
 func (r *Routes) start(c *api.Call, _ *api.None, body *talkChoice) (talkList, error) {
 	stopsRecording := func(p *snapshot) bool {
-		return isUnrecorded(p.Talks, body.Talk) && (p.Now == nil || !p.Now.DoNotRecord)
+		return isUnrecorded(p.Talks, body.Talk) && !p.InUnrecordedTalk()
 	}
 	if err := r.admitWithdrawal(c, stopsRecording); err != nil {
 		return talkList{}, err

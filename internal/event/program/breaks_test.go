@@ -6,49 +6,10 @@ import (
 	"testing"
 	"time"
 
+	"shoal/internal/catalog/breaktitle"
 	"shoal/internal/event/talks"
 	"shoal/internal/testkit/assert"
 )
-
-func TestBreakTitles(t *testing.T) {
-	breaks := `Lunch|LUNCH BREAK|Coffee|Coffee-break|Short break|15 min break|Lunch (90 min)|*Tea*|Break 2|☕|☕ Coffee|L U N C H|Morning tea|
-		Registration & welcome coffee|Check-in|Doors open|Lunch break + posters|Lunch in the old mill|Lunch: soup and bread|Lunch on your own|
-		Break - visit the stands|Coffee break sponsored by Example Ltd|Coffee break by Example|Group photo and lunch|Conference dinner|
-		Networking|Drinks reception|Intermission|<b>Lunch</b>|Vegan lunch|Coffee in the atrium|Lunch / Mittagessen|
-		Pause|Mittagspause|Kaffeepause|Kaffee und Kuchen|Kurze Pause|Gemeinsames Mittagessen|Einlass|Mittagspause in der Mensa|
-		Pause-café|Pause déjeuner|Déjeuner|Petit-déjeuner|Pause de midi|Accueil des participants - Café de bienvenue|Repas|Entracte|
-		Descanso|Pausa para el café|Almuerzo|Comida|Receso|Acreditaciones|Pausa para comer|
-		Pausa caffè|Pausa pranzo|Pranzo|Intervallo|Registrazione dei partecipanti|Intervalo|Almoço|Intervalo para o almoço|Café da manhã|Credenciamento`
-	for title := range strings.SplitSeq(breaks, "|") {
-		if !isBreak(strings.TrimSpace(title), "") {
-			t.Errorf("%q is not recognized as a break", title)
-		}
-	}
-	others := `Breaking the build|Coffee chemistry|Coffee: a history|Tea in China|Break the rules|Break and fix|Break-even|Breakout session|Prison break|
-		Lunch and learn|Lunch & Learn: Rust|Lunch keynote|No free lunch|Free lunch|Breakfast of champions|Python in a lunch break|Pause and reflect|
-		Image registration|Networking in Linux|Social media|Closing remarks and lunch|Welcome|Posters|Opening|Day 2|?|Time|
-		Menopause|Essen und Klima|Die Pause als Methode|Café scientifique|La pause qui change tout|El descanso del guerrero|
-		La chimica del caffè|Intervalo de confiança|Comida y salud`
-	for title := range strings.SplitSeq(others, "|") {
-		if isBreak(strings.TrimSpace(title), "") {
-			t.Errorf("%q is taken for a break", title)
-		}
-	}
-	for _, tt := range []struct {
-		title, speakers string
-		want            bool
-	}{
-		{"Lunch", "Catering team", true},
-		{"Networking", "Everyone", true},
-		{"Networking", "Computer club", false},
-		{"Accueil", "Équipe organisatrice", false},
-		{"Lunch: a history", "Food museum", false},
-	} {
-		if got := isBreak(tt.title, tt.speakers); got != tt.want {
-			t.Errorf("%+v: got %v", tt, got)
-		}
-	}
-}
 
 func TestBreaksInFiles(t *testing.T) {
 	const head = "Time,Room,Title,Type\n9:00,Hall,A,\n9:00,Annex,B,\n"
@@ -130,7 +91,7 @@ func FuzzBreak(f *testing.F) {
 		}
 		assert.NoError(t, im.copyEntriesToRooms())
 		hasFoyer := slices.ContainsFunc(im.Rooms, func(r importedRoom) bool { return r.Name == "Foyer" })
-		if isBreak(cleanText(title), cleanText(speakers)) && (hasFoyer || len(im.Breaks) != 1) {
+		if breaktitle.IsBreak(cleanText(title), cleanText(speakers)) && (hasFoyer || len(im.Breaks) != 1) {
 			t.Errorf("got %+v", im.importedProgram)
 		}
 	})

@@ -4,9 +4,8 @@ import (
 	"maps"
 	"slices"
 	"strings"
-	"unicode"
 
-	"golang.org/x/text/unicode/norm"
+	"shoal/internal/sys/spelling"
 )
 
 // column is the meaning of a table's column.
@@ -125,14 +124,7 @@ func (l layout) isComplete() bool {
 }
 
 // plainWord returns the letters and digits of a text in lower case, without accents.
-func plainWord(text string) string {
-	return strings.Map(func(r rune) rune {
-		if unicode.IsLetter(r) || unicode.IsDigit(r) {
-			return unicode.ToLower(r)
-		}
-		return -1
-	}, norm.NFKD.String(text))
-}
+func plainWord(text string) string { return spelling.Plain(text) }
 
 // plainWords returns the words and numbers of a text, each as plainWord returns it.
 func plainWords(text string) []string {

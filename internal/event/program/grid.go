@@ -5,6 +5,8 @@ import (
 	"slices"
 	"strings"
 	"unicode"
+
+	"shoal/internal/catalog/breaktitle"
 )
 
 var (
@@ -219,7 +221,7 @@ func (r *rowReader) addGridRow(rec record) {
 			current.borrowTitle()
 		}
 		// The title still has its line breaks, which separate phrases.
-		current.isBreak = isBreak(cmp.Or(title, current.cells[titleColumn]), current.cells[speakersColumn])
+		current.isBreak = breaktitle.IsBreak(cmp.Or(title, current.cells[titleColumn]), current.cells[speakersColumn])
 		r.rows = append(r.rows, current)
 		chosen := r.choices.of(current.id).kind
 		onlyBreaks = onlyBreaks && (chosen == breakRow || chosen == "" && current.isBreak)

@@ -5,6 +5,8 @@ import (
 	"maps"
 	"slices"
 	"strings"
+
+	"shoal/internal/catalog/breaktitle"
 )
 
 // This file finds the headings of a program's CSV file, and guesses its shape. In a list, each row is
@@ -236,7 +238,7 @@ func (h *header) textLength(position int) (length int) {
 func (h *header) hasFewValues(position int) bool {
 	var values []string
 	for _, r := range h.below {
-		if value := cell(r.cells, position); value != "" && !isBreak(value, "") {
+		if value := cell(r.cells, position); value != "" && !breaktitle.IsBreak(value, "") {
 			values = append(values, value)
 		}
 	}

@@ -12,6 +12,7 @@ import (
 
 	ics "github.com/arran4/golang-ical"
 
+	"shoal/internal/catalog/breaktitle"
 	"shoal/internal/event/talks"
 	"shoal/internal/media/charset"
 )
@@ -265,7 +266,7 @@ func (c *calendarReader) addEvent(e component) (err error) {
 	case e.text("RRULE") != "" || e.text("RDATE") != "":
 		return c.addSeries(e, t)
 	}
-	return c.add(e.text("LOCATION"), t, isBreakKind(e.text("CATEGORIES")))
+	return c.add(e.text("LOCATION"), t, breaktitle.IsBreakKind(e.text("CATEGORIES")))
 }
 
 // eventTimes returns an event's start and end. Without DTEND or DURATION, it ends when it starts.
@@ -293,7 +294,7 @@ func (c *calendarReader) addWholeDays(e component, t talks.Talk) (err error) {
 	if t.End, err = time.ParseInLocation(calendarDateLayout, e.text("DTEND"), c.defaults.zone); err != nil {
 		t.End = t.Start.AddDate(0, 0, 1)
 	}
-	return c.add(e.text("LOCATION"), t, isBreakKind(e.text("CATEGORIES")))
+	return c.add(e.text("LOCATION"), t, breaktitle.IsBreakKind(e.text("CATEGORIES")))
 }
 
 // isAllDay reports whether an event lasts from midnight to a later midnight, or to 23:59.

@@ -122,14 +122,14 @@ func (m roomMerge) run() mergedRoom {
 		}
 		if isBreak {
 			merged.Breaks = append(merged.Breaks, t.ID)
-			t.MarkedBreak = !IsBreak(t) // only what the title does not show is stored
+			t.MarkedBreak = !t.IsBreak() // only what the title does not show is stored
 		}
 		merged.Talks = append(merged.Talks, t)
 	}
 	for _, old := range unpaired {
 		isRunning := m.stored.Now != nil && m.stored.Now.ID == old.ID
 		// During an upgrade only programs can hold refusals, so a refused talk stays too.
-		if isRunning || isRefused(old) && !m.keepsRefusals {
+		if isRunning || old.IsRefused() && !m.keepsRefusals {
 			merged.Talks = append(merged.Talks, old)
 		}
 	}
@@ -214,9 +214,11 @@ func (m roomMerge) hasRefusalOf(old, t candidate) bool {
 
 // mayPair reports whether t may be the new version of old. If old is refused, t must be too. Otherwise the
 // matcher has found t to be another talk, which must not inherit the ID and DoNotRecord of old.
-func (m roomMerge) mayPair(old, t candidate) bool { return !isRefused(old.Talk) || m.isRefused(t.Talk) }
+func (m roomMerge) mayPair(old, t candidate) bool {
+	return !old.Talk.IsRefused() || m.isRefused(t.Talk)
+}
 
 // isRenamedBreak reports whether t has no speakers, and exactly the times of a stored break.
 func isRenamedBreak(old, t candidate) bool {
-	return t.Speakers == "" && old.Start.Equal(t.Start) && old.End.Equal(t.End) && IsBreak(old.Talk)
+	return t.Speakers == "" && old.Start.Equal(t.Start) && old.End.Equal(t.End) && old.Talk.IsBreak()
 }

@@ -80,7 +80,7 @@ func (r room) slots() []slot {
 		previous.late = max(0, r.lastStart.Sub(previous.Start))
 	}
 	for _, t := range r.talks[r.last+1:] {
-		isBreak, gap := IsBreak(t), t.Start.Sub(previous.End)
+		isBreak, gap := t.IsBreak(), t.Start.Sub(previous.End)
 		gapIsBreak := gap >= minGap && gap <= maxGap && !isBreak && !previous.isBreak
 		if gapIsBreak {
 			previous = previous.followedBy(talks.Talk{Start: previous.End, End: t.Start}, true)
@@ -93,7 +93,7 @@ func (r room) slots() []slot {
 }
 
 // inTalk reports whether a talk is running, as opposed to a break or nothing.
-func (r room) inTalk() bool { return r.current != nil && !IsBreak(*r.current) }
+func (r room) inTalk() bool { return r.current != nil && !r.current.IsBreak() }
 
 // prompt returns nil if there is nothing to ask for.
 func (r room) prompt(now time.Time) *Prompt {

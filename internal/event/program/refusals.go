@@ -30,9 +30,6 @@ func newRefusal(r talks.Refusal) refusal {
 	return refusal{Refusal: r, name: nameOf(r.Title, r.Speakers)}
 }
 
-// isRefused reports whether a stored talk is unrecorded for its speaker's sake.
-func isRefused(t talks.Talk) bool { return t.DoNotRecord && !IsBreak(t) }
-
 // refusalsOf returns an event's placed refusals, followed by the displaced ones.
 func refusalsOf(e talks.Event) []refusal {
 	// isStoredOnly starts with all stored refusals, and loses each one whose talk is found in a program.
@@ -43,7 +40,7 @@ func refusalsOf(e talks.Event) []refusal {
 	var all []refusal
 	for _, room := range e.Rooms {
 		for _, t := range room.Talks {
-			if !isRefused(t) {
+			if !t.IsRefused() {
 				continue
 			}
 			r := newRefusal(talks.NewRefusal(room.UUID, t))
@@ -64,7 +61,7 @@ func refusalsOf(e talks.Event) []refusal {
 // talks.LeftMark is a talk with DoNotRecord whose room has left the event.
 func appendLeftMarks(all []refusal, marks []talks.LeftMark) []refusal {
 	for _, mark := range marks {
-		if !isRefused(mark.Talk) {
+		if !mark.Talk.IsRefused() {
 			continue
 		}
 		r := newRefusal(talks.NewRefusal(mark.Room, mark.Talk))

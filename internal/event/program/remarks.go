@@ -4,6 +4,8 @@ import (
 	"slices"
 	"strings"
 	"unicode"
+
+	"shoal/internal/catalog/breaktitle"
 )
 
 // This file asks about the cells and columns of a file that say something which the import does not use.
@@ -63,7 +65,7 @@ func (h *header) findStatusColumns() map[int]bool {
 func usualStatus(rows []row) (usual string) {
 	counts := map[string]int{}
 	for _, r := range rows {
-		if r.kind != "" || isBreak(r.cells[titleColumn], r.cells[speakersColumn]) { // a row with a kind is no talk
+		if r.kind != "" || breaktitle.IsBreak(r.cells[titleColumn], r.cells[speakersColumn]) { // a row with a kind is no talk
 			continue
 		}
 		status := plainWord(r.status)

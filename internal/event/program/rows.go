@@ -6,6 +6,8 @@ import (
 	"fmt"
 	"io"
 	"slices"
+
+	"shoal/internal/catalog/breaktitle"
 )
 
 // row is the content of a list's row, or of a grid's cell.
@@ -286,7 +288,7 @@ func (r *rowReader) addListRow(rec record) {
 // the talk's other cells are merged across a row for each speaker.
 func (r *rowReader) addsSpeakers(rec record, current *row) bool {
 	c := &current.cells
-	if len(r.rows) == 0 || c[titleColumn] != "" || c[speakersColumn] == "" || isBreak(c[speakersColumn], "") {
+	if len(r.rows) == 0 || c[titleColumn] != "" || c[speakersColumn] == "" || breaktitle.IsBreak(c[speakersColumn], "") {
 		return false
 	}
 	above := &r.rows[len(r.rows)-1].cells
@@ -303,7 +305,7 @@ func (r *rowReader) addsSpeakers(rec record, current *row) bool {
 // the room, the speakers or the type. Other sessions are named after their type or their speakers.
 func (r *row) borrowTitle() {
 	for _, c := range []column{roomColumn, speakersColumn, kindColumn} {
-		if isBreak(r.cells[c], "") {
+		if breaktitle.IsBreak(r.cells[c], "") {
 			r.cells[titleColumn], r.cells[c] = r.cells[c], ""
 			return
 		}

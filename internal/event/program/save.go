@@ -111,10 +111,7 @@ func savePrograms(ctx context.Context, store *talks.Store, rooms []talks.Room) e
 		if room.Revision == 0 && len(room.Talks) == 0 {
 			continue // there is no program to remove
 		}
-		if err := store.Save(ctx, room.ID, room.Revision, room.Talks); err != nil {
-			return err
-		}
-		if err := store.SaveBreaks(ctx, room); err != nil {
+		if err := store.SaveRoom(ctx, room); err != nil {
 			return err
 		}
 	}

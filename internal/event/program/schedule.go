@@ -11,6 +11,7 @@ import (
 	"strings"
 	"time"
 
+	"shoal/internal/catalog/breaktitle"
 	"shoal/internal/event/talks"
 	"shoal/internal/media/charset"
 )
@@ -202,7 +203,7 @@ func (r *scheduleReader) addEvent() error {
 	default: // when in doubt, do not record
 		t.DoNotRecord = true
 	}
-	return r.add(cmp.Or(r.room, r.fields["room"]), t, isBreakKind(r.fields["type"]) || isBreakKind(r.fields["track"]))
+	return r.add(cmp.Or(r.room, r.fields["room"]), t, breaktitle.IsBreakKind(r.fields["type"]) || breaktitle.IsBreakKind(r.fields["track"]))
 }
 
 // start returns the current event's start. Older files have no <date>, only the day and a local time.

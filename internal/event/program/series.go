@@ -8,6 +8,7 @@ import (
 	"strings"
 	"time"
 
+	"shoal/internal/catalog/breaktitle"
 	"shoal/internal/event/talks"
 )
 
@@ -96,7 +97,7 @@ func (c *calendarReader) addSeries(e component, first talks.Talk) error {
 		skipped[key] = true // RDATE may repeat it
 		t := first
 		t.ID, t.Start, t.End = occurrenceID(e, key), start, start.Add(first.End.Sub(first.Start))
-		if err := c.add(e.text("LOCATION"), t, isBreakKind(e.text("CATEGORIES"))); err != nil {
+		if err := c.add(e.text("LOCATION"), t, breaktitle.IsBreakKind(e.text("CATEGORIES"))); err != nil {
 			return err
 		}
 		if !complete {

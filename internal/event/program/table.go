@@ -10,6 +10,7 @@ import (
 
 	"golang.org/x/text/unicode/norm"
 
+	"shoal/internal/catalog/breaktitle"
 	"shoal/internal/event/talks"
 )
 
@@ -280,7 +281,7 @@ func (t *table) addRow(r *row) (err error) {
 	}
 	t.checkOrder(r, talk.Start)
 	t.row.Reason = r.reason
-	return t.add(c[roomColumn], talk, r.isBreak || isBreakKind(c[kindColumn]))
+	return t.add(c[roomColumn], talk, r.isBreak || breaktitle.IsBreakKind(c[kindColumn]))
 }
 
 // leaveOutIfNoTalk leaves out a row that is untitled, cancelled or marked as all-day, and reports

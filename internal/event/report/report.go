@@ -7,7 +7,6 @@ import (
 	"time"
 
 	"shoal/internal/catalog/attendance"
-	"shoal/internal/event/program"
 	"shoal/internal/event/talks"
 )
 
@@ -65,7 +64,7 @@ func (r Routes) build(ctx context.Context, filter talks.HistoryFilter, now time.
 	}
 	for n, s := range sessions {
 		entry := talks.Talk{Title: s.Title, Speakers: s.Speakers, DoNotRecord: s.Unrecorded, MarkedBreak: s.IsMarkedBreak}
-		if (s.Talk == "" || program.IsBreak(entry)) && s.ReplayID == 0 {
+		if (s.Talk == "" || entry.IsBreak()) && s.ReplayID == 0 {
 			continue
 		}
 		// The sessions of one talk share an entry, but each pause between talks gets its own.

@@ -5,6 +5,7 @@ import (
 	"slices"
 
 	"shoal/cluster/state"
+	"shoal/internal/catalog/breaktitle"
 )
 
 const breaksTable = "talk_break"
@@ -40,12 +41,27 @@ func breakOf(t Talk) markedBreak {
 	return markedBreak{Talk: t.ID, Title: t.Title, Speakers: t.Speakers}
 }
 
-// SaveBreaks stores which talks of a room have MarkedBreak. Call it after Save. It does nothing until
-// all nodes support it, and such an entry then counts as a refusal.
-func (s *Store) SaveBreaks(ctx context.Context, room Room) error {
+// SaveRoom is like Save, and also stores which talks have MarkedBreak. New breaks are stored first and
+// old ones are removed last, so that no break ever counts as a refusal.
+func (s *Store) SaveRoom(ctx context.Context, room Room) error {
+	old, err := s.Get(ctx, room.ID)
+	if err != nil {
+		return err
+	}
+	if err := s.saveBreaks(ctx, room, slices.Concat(old.Talks, room.Talks)); err != nil {
+		return err
+	}
+	if err := s.Save(ctx, room.ID, room.Revision, room.Talks); err != nil {
+		return err
+	}
+	return s.saveBreaks(ctx, room, room.Talks)
+}
+
+// saveBreaks does nothing until all nodes support it, and a marked break then counts as a refusal.
+func (s *Store) saveBreaks(ctx context.Context, room Room, entries []Talk) error {
 	command := setBreaks{Room: room.UUID}
-	for _, t := range room.Talks {
-		if t.MarkedBreak && t.DoNotRecord {
+	for _, t := range entries {
+		if t.MarkedBreak && t.DoNotRecord && !slices.Contains(command.Breaks, breakOf(t)) {
 			command.Breaks = append(command.Breaks, breakOf(t))
 		}
 	}
@@ -79,7 +95,27 @@ func readBreaks(ctx context.Context, q state.Querier, stream int64) (all []marke
 	return all, true, err
 }
 
-// readProgramWithBreaks is like readProgram, and also sets MarkedBreak.
+// readEarlierBreaks returns those of a program's entries that 0.7.0 has stored as breaks by their titles,
+// although they name a speaker.
+func readEarlierBreaks(ctx context.Context, q state.Querier, stream int64, all []Talk) (found []markedBreak, err error) {
+	isMigrated, err := state.HasTable(ctx, q, beforeReviewsTable)
+	for _, t := range all {
+		if err != nil {
+			break
+		}
+		isBreak := t.DoNotRecord && breaktitle.NamesSpeaker(t.Speakers) && breaktitle.IsBreak(t.Title, t.Speakers)
+		if isBreak && isMigrated {
+			isBreak, err = state.Value[bool](ctx, q, "earlier break",
+				`SELECT EXISTS (SELECT 1 FROM talk_before_reviews WHERE video_id = ? AND talk = ? AND speakers = ?)`, stream, t.ID, t.Speakers)
+		}
+		if isBreak {
+			found = append(found, breakOf(t))
+		}
+	}
+	return found, err
+}
+
+// readProgramWithBreaks is like readProgram, and also sets MarkedBreak and the current break.
 func readProgramWithBreaks(ctx context.Context, q state.Querier, stream int64) (Program, error) {
 	p, err := readProgram(ctx, q, stream)
 	if err != nil {
@@ -89,12 +125,25 @@ func readProgramWithBreaks(ctx context.Context, q state.Querier, stream int64) (
 		return p, nil
 	}
 	breaks, _, err := readBreaks(ctx, q, stream)
+	if err != nil {
+		return p, err
+	}
+	earlier, err := readEarlierBreaks(ctx, q, stream, p.Talks)
+	if err != nil {
+		return p, err
+	}
+	breaks = append(breaks, earlier...)
 	mark := func(t *Talk) { t.MarkedBreak = t.DoNotRecord && slices.Contains(breaks, breakOf(*t)) }
 	for i := range p.Talks {
 		mark(&p.Talks[i])
 	}
 	if p.Now != nil {
 		mark(p.Now)
+		return p, nil
+	}
+	current, err := readCurrentBreak(ctx, q, stream)
+	if i := p.index(current); i >= 0 && p.Talks[i].IsBreak() {
+		p.SetCurrent(new(p.Talks[i]))
 	}
 	return p, err
 }

@@ -15,7 +15,7 @@ func markBreaks(t *testing.T, db *fsmtest.State) {
 	assert.NoError(t, h.Save(t.Context(), 1, 1, h.program))
 	for _, isMarked := range []bool{true, false, true} {
 		h.program[0].MarkedBreak = isMarked
-		assert.NoError(t, h.SaveBreaks(t.Context(), Room{ID: 1, UUID: h.stream.UUID, Program: Program{Talks: h.program}}))
+		assert.NoError(t, h.saveBreaks(t.Context(), Room{ID: 1, UUID: h.stream.UUID}, h.program))
 		if got := h.get().Talks[0]; got != h.program[0] {
 			t.Errorf("stored %+v, want %+v", got, h.program[0])
 		}
@@ -29,7 +29,7 @@ func TestBreakMarkedOffline(t *testing.T) {
 	assert.NoError(t, err)
 	p.Talks[1].DoNotRecord, p.Talks[1].MarkedBreak = true, true
 	assert.NoError(t, b.talks.Save(b.ctx, room.ID, p.Revision, p.Talks))
-	assert.NoError(t, b.talks.SaveBreaks(b.ctx, Room{ID: room.ID, UUID: room.UUID, Program: p}))
+	assert.NoError(t, b.talks.saveBreaks(b.ctx, Room{ID: room.ID, UUID: room.UUID}, p.Talks))
 	b.reconnect()
 	merged, err := New(b, b).Get(b.ctx, room.ID)
 	assert.NoError(t, err)

@@ -132,3 +132,13 @@ func (c *changeRefusals) findWithdrawal(state.Querier) (effect.Finding, error) {
 func (*setBreaks) Declare() effect.Declaration {
 	return effect.Declaration{Subject: effect.Stream, Withdraws: effect.Never, Offline: &effect.Offline{}}
 }
+
+func (*setCurrentBreak) Declare() effect.Declaration {
+	offline := &effect.Offline{Unguarded: true, Automatic: true, AnyCluster: true}
+	return effect.Declaration{Subject: effect.Stream, Withdraws: effect.Never, Offline: offline}
+}
+
+func (*suspect) Declare() effect.Declaration {
+	offline := &effect.Offline{Unguarded: true, Automatic: true, AnyCluster: true}
+	return effect.Declaration{Subject: effect.Session, Withdraws: effect.Always, Offline: offline}
+}

@@ -24,5 +24,5 @@ func (i Intervals) IsBetweenTalks(ctx context.Context, id media.LiveID) bool {
 	if err != nil {
 		return false
 	}
-	return len(program.Talks) > 0 && program.Now == nil
+	return len(program.Talks) > 0 && (program.Now == nil || program.Now.IsBreak())
 }

@@ -36,9 +36,19 @@ func (p Position) markSegment(startsUnrecorded, endsUnrecorded bool) uint64 {
 	return p.Next
 }
 
-// Start makes a talk the current one, or finishes the current talk if talk is zero. Repeating the
-// call has no effect, so two crew members who press at once do not skip a talk.
+// Start makes a talk the current one, or finishes the current talk if talk is zero or a break. Repeating
+// the call has no effect, so two crew members who press at once do not skip a talk.
 func (s *Store) Start(ctx context.Context, stream *catalog.Video, talk Talk, at Position) error {
+	if talk.ID != "" && !talk.IsBreak() {
+		return s.addMark(ctx, stream, talk, at)
+	}
+	if err := s.addMark(ctx, stream, Talk{}, at); err != nil {
+		return err
+	}
+	return s.nameBreak(ctx, stream.ID, stream.UUID, talk.ID)
+}
+
+func (s *Store) addMark(ctx context.Context, stream *catalog.Video, talk Talk, at Position) error {
 	current, err := s.CurrentMark(ctx, stream.ID)
 	if err != nil {
 		return err

@@ -156,23 +156,25 @@ func TestBoardCutsAbandonedSession(t *testing.T) {
 }
 
 func TestWithheldAfterMissedCut(t *testing.T) {
-	const a, secret, b = 0, 1, 2
+	const secret, b, c, d = 1, 2, 3, 4
 	for _, tt := range []struct {
 		name       string
 		talk, next int
 		past       time.Duration
 		want       bool
 	}{
-		{name: "ended right after the press", talk: b, next: a, past: 5 * time.Second},
-		{name: "ran into the next talk", talk: b, next: a, past: time.Minute, want: true},
-		{name: "node is unreachable", talk: b, next: a, past: Unknown, want: true},
-		{name: "ended in an unrecorded talk", talk: b, next: secret},
-		{name: "spans an unrecorded talk", talk: b, next: secret, past: time.Second, want: true},
+		{name: "ended right after the press", talk: c, next: d, past: 5 * time.Second},
+		{name: "ran into the next talk", talk: c, next: d, past: time.Minute, want: true},
+		{name: "node is unreachable", talk: c, next: d, past: Unknown, want: true},
+		{name: "ended in an unrecorded talk", talk: c, next: secret, want: true},
+		{name: "spans an unrecorded talk", talk: c, next: secret, past: time.Second, want: true},
 		{name: "unrecorded talk, cut on time", talk: secret, next: b},
 		{name: "unrecorded talk, then another", talk: secret, next: b, past: time.Second, want: true},
 	} {
 		t.Run(tt.name, func(t *testing.T) {
 			h := newHall(t, fsmtest.New(t, register))
+			h.save(append(h.program, newTalk(12), newTalk(13)))
+			h.program = h.get().Talks
 			h.press(h.program[tt.talk], "", 1)
 			h.begin(1)
 			h.press(h.program[tt.next], "1", 10)

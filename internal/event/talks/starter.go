@@ -52,7 +52,7 @@ func NewStarter(o StarterOptions) *Starter {
 // and recording stays stopped until the next press while Run tries again.
 func (s *Starter) Start(ctx context.Context, stream *catalog.Video, talk Talk) error {
 	id, holds := stream.LiveID(), s.opts.Holds
-	if talk.DoNotRecord {
+	if talk.IsRefused() {
 		resume := holds.library.SuspendRecording(id) // finding the position can take seconds
 		defer resume()
 	}
@@ -60,7 +60,7 @@ func (s *Starter) Start(ctx context.Context, stream *catalog.Video, talk Talk) e
 	at, positionErr := s.position(ctx, id)
 	previousHold := holds.get(id)
 	holdToRelease := previousHold
-	if talk.DoNotRecord {
+	if talk.IsRefused() {
 		// A stored mark ends the hold only if its segment is above the last argument. The mark of an
 		// earlier press must not end it, and can be as high as at.Next+1 (see Position.markSegment).
 		holdToRelease = holds.add(id, &talk, at.Next+1)
@@ -80,7 +80,7 @@ func (s *Starter) Start(ctx context.Context, stream *catalog.Video, talk Talk) e
 	if err == nil {
 		err = s.store(ctx, stream, talk, at)
 	}
-	if err != nil && talk.DoNotRecord {
+	if err != nil && talk.IsRefused() {
 		return fmt.Errorf("%w: %w", ErrHeld, err)
 	}
 	// An unrecorded talk's mark is stored now, and takes over from its hold. For any other talk, the
@@ -89,10 +89,26 @@ func (s *Starter) Start(ctx context.Context, stream *catalog.Video, talk Talk) e
 	return err
 }
 
+// resumeInBreak starts the current break again if its mark keeps it off the disk, as that of 0.7.0 does.
+func (s *Starter) resumeInBreak(ctx context.Context, id media.LiveID) error {
+	stream, _, err := s.opts.Holds.library.Stream(id)
+	if err != nil {
+		return catalog.IgnoreNotFound(err)
+	}
+	entry, err := s.opts.Store.unrecordedBreak(ctx, stream.ID)
+	if err != nil {
+		return err
+	}
+	if entry == nil || s.opts.Holds.get(id) != nil {
+		return nil
+	}
+	return s.Start(ctx, &stream, *entry)
+}
+
 // store adds a talk's mark. If a DoNotRecord talk is already running and being recorded, it sets the
 // flag in the program instead.
 func (s *Starter) store(ctx context.Context, stream *catalog.Video, talk Talk, at Position) error {
-	if talk.DoNotRecord {
+	if talk.IsRefused() {
 		isRunning, err := s.forbidIfRunning(ctx, stream.ID, talk.ID)
 		if err != nil {
 			return err

@@ -18,6 +18,7 @@ import (
 	"time"
 
 	"shoal/cluster/state"
+	"shoal/internal/catalog/breaktitle"
 )
 
 // Talk is an entry in a program.
@@ -27,11 +28,20 @@ type Talk struct {
 	Speakers    string    `json:"speakers" rule:"line,max=200"`
 	Start       time.Time `json:"start" rule:"required" doc:"The planned time. Only the crew starts a talk."`
 	End         time.Time `json:"end" rule:"required"`
-	DoNotRecord bool      `json:"doNotRecord" doc:"The talk is streamed live, but has no replay and cannot be rewound."`
+	DoNotRecord bool      `json:"doNotRecord" doc:"The talk is streamed live, but has no replay and cannot be rewound. A break has it too, and is saved privately."`
 	Abstract    string    `json:"abstract,omitempty" rule:"max=2000" doc:"Plain text. getCurrentTalk leaves it out."`
-	// MarkedBreak says that the entry is a break, although its title does not show it. See SaveBreaks.
+	// MarkedBreak says that the entry is a break, although its title does not show it. See SaveRoom.
 	MarkedBreak bool `json:"-"`
 }
+
+// IsBreak reports whether the entry is a break or a meal. It is stored with DoNotRecord, but is recorded
+// privately like any time between talks.
+func (t Talk) IsBreak() bool {
+	return t.DoNotRecord && (t.MarkedBreak || breaktitle.IsCertain(t.Title, t.Speakers))
+}
+
+// IsRefused reports whether the talk's speaker has refused a recording.
+func (t Talk) IsRefused() bool { return t.DoNotRecord && !t.IsBreak() }
 
 // Program is a stream's talks and its progress through them.
 type Program struct {
@@ -44,7 +54,7 @@ type Program struct {
 }
 
 // InUnrecordedTalk reports whether the current talk must not be recorded.
-func (p *Program) InUnrecordedTalk() bool { return p.Now != nil && p.Now.DoNotRecord }
+func (p *Program) InUnrecordedTalk() bool { return p.Now != nil && p.Now.IsRefused() }
 
 // SetCurrent makes a talk the current one, as its mark would.
 func (p *Program) SetCurrent(talk *Talk) {

@@ -123,11 +123,6 @@ func script(t *testing.T, db *fsmtest.State) {
 	if err := s.Save(ctx, 1, 1, program[1:]); !errors.Is(err, errTalkRunning) {
 		t.Errorf("removing the current talk: %v", err)
 	}
-	for length, want := range map[time.Duration]bool{0: true, 64 * time.Minute: false, 66 * time.Minute: true} {
-		if got, err := s.Withheld(ctx, &Session{Stream: 1, Talk: "a"}, Recording{Length: length}); got != want || err != nil {
-			t.Errorf("withheld after %v: %v, %v", length, got, err)
-		}
-	}
 
 	assert.NoError(t, start("secret", Position{Session: "1", Current: 10, Next: 11}))
 	check("1", "talk=a replay=1 hidden=10 rewind=no")

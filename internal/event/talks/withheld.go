@@ -2,6 +2,7 @@ package talks
 
 import (
 	"context"
+	"maps"
 	"math"
 	"slices"
 	"time"
@@ -10,8 +11,6 @@ import (
 )
 
 const (
-	// overrunTolerance is how far a talk may run into the planned time of an unrecorded talk.
-	overrunTolerance = 5 * time.Minute
 	// cutTolerance is how much media from after a talk's end its replay may contain. That happens
 	// when the crew finishes the talk and ends the stream before the recording has been cut.
 	cutTolerance = 10 * time.Second
@@ -24,32 +23,56 @@ type Recording struct {
 	Length time.Duration // 0 if there is none, or if it is unknown
 	// LengthFrom returns the length from the first keyframe at or after a segment, or Unknown.
 	LengthFrom func(segment uint64) time.Duration
+	End        time.Time
+	// IsScheduled reports that a calendar starts the stream, so that it may have no crew.
+	IsScheduled bool
 }
 
-// Withheld reports whether a session's replay must be private. A session is one recording. It should
-// be cut at the next mark, which records that the crew has started or finished a talk. The replay is
-// private in these cases:
-//   - The session was recorded between talks.
-//   - The session ran past the next mark.
-//   - The session's talk ran well into the planned time of an unrecorded talk.
+// Withheld reports whether the replay of a session that is about to end must be private, because it
+// was recorded between talks, ran past the next mark, or is next to a refused talk. In the last case, it
+// also stores that the replay needs a review.
 //
 // The session of an unrecorded talk is normally empty and gets no replay. If it has media, that media
 // may be of other talks. Withholding the session then saves the media as a private replay.
 func (s *Store) Withheld(ctx context.Context, session *Session, r Recording) (bool, error) {
-	if session.Talk == "" {
-		return true, nil
-	}
 	next, err := s.nextMark(ctx, session.UUID)
-	switch {
-	case err != nil:
+	if err != nil {
 		return false, err
-	case next != nil && session.ranPast(next, r):
-		return true, nil
-	case session.Unrecorded:
-		// It has a talk's worth of media only if its node did not know of the mark.
-		return next == nil && r.Length > cutTolerance, nil
 	}
-	return s.overlapsUnrecorded(ctx, session, r.Length)
+	ranPast := next != nil && session.ranPast(next, r)
+	if session.Unrecorded {
+		// It has a talk's worth of media only if its node did not know of the mark.
+		return ranPast || next == nil && r.Length > cutTolerance, nil
+	}
+	room, err := state.Get(ctx, s.reader, func(q state.Querier) (roomLog, error) { return readRoomLog(ctx, q, session.Stream, r.End) })
+	if err != nil {
+		return false, err
+	}
+	found := slices.DeleteFunc(room.plan.suspicions(room.takes), func(s Suspicion) bool { return s.Recording != session.UUID })
+	isUnattended := r.IsScheduled && next == nil && room.program.Now == nil && !room.hasPressOnDayOf(session.UUID)
+	if isUnattended { // nothing says where in the program the broadcast is
+		found = nil
+		for _, talk := range slices.Sorted(maps.Keys(room.plan.refused)) {
+			found = append(found, Suspicion{Recording: session.UUID, Talk: talk, Edge: Anywhere})
+		}
+	}
+	if session.SavesReplay {
+		err = s.proposeSuspicions(ctx, suspect{Suspicions: found})
+	}
+	return len(found) > 0 || ranPast || session.Talk == "" && !isUnattended, err
+}
+
+// hasPressOnDayOf reports whether the crew has started a talk on the day of a session.
+func (r *roomLog) hasPressOnDayOf(session string) bool {
+	for _, day := range r.plan.turnsByDay(r.takes) {
+		hasSession := slices.ContainsFunc(day, func(t turn) bool {
+			return slices.ContainsFunc(t.takes, func(t take) bool { return t.recording == session })
+		})
+		if hasSession {
+			return slices.ContainsFunc(day, func(t turn) bool { return t.talk != "" })
+		}
+	}
+	return false
 }
 
 // nextMark returns the first mark after the one that a session began with (t.mark), or nil. It ignores
@@ -79,29 +102,4 @@ func (s *Session) ranPast(m *Mark, r Recording) bool {
 		return r.LengthFrom(m.Segment+1) > 0 // the mark's own segment was in progress at the press
 	}
 	return r.LengthFrom(m.Segment) > cutTolerance
-}
-
-// overlapsUnrecorded reports whether a talk is so long that the crew may have missed the change to an
-// unrecorded talk, or to one that may be unrecorded (see Doubt). It compares lengths, so it needs no
-// clock.
-func (s *Store) overlapsUnrecorded(ctx context.Context, session *Session, length time.Duration) (bool, error) {
-	p, err := s.Get(ctx, session.Stream)
-	i := p.index(session.Talk)
-	if i < 0 { // the program could not be read, or no longer has the talk
-		return false, err
-	}
-	doubts, err := s.OpenDoubts(ctx, session.Stream)
-	if err != nil {
-		return false, err
-	}
-	for _, later := range p.Talks[i+1:] {
-		if later.DoNotRecord || slices.ContainsFunc(doubts, func(d OpenDoubt) bool { return d.Talk == later.ID }) {
-			// The tolerance is at most half of the unrecorded talk, so that a short one cannot fit
-			// within it.
-			tolerance := min(overrunTolerance, later.End.Sub(later.Start)/2)
-			// A length of 0 may mean that it is unknown, and then counts as an overlap.
-			return length == 0 || length-tolerance > later.Start.Sub(p.Talks[i].Start), err
-		}
-	}
-	return false, err
 }

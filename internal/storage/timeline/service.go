@@ -10,7 +10,6 @@ import (
 
 	"shoal/cluster/state"
 	"shoal/internal/catalog"
-	"shoal/internal/event/program"
 	"shoal/internal/event/talks"
 	"shoal/internal/storage/aircheck"
 	"shoal/internal/storage/blob"
@@ -179,7 +178,7 @@ func (v *view) indexOf(talk string) int {
 
 func (v *view) isBreak(talk string) bool {
 	i := v.indexOf(talk)
-	return i >= 0 && program.IsBreak(v.program[i])
+	return i >= 0 && v.program[i].IsBreak()
 }
 
 // isRefusal reports whether a talk is unrecorded: its speaker has refused to be recorded, or may have.

@@ -1,4 +1,4 @@
-// Package spelling suggests the intended word for a mistyped key or flag.
+// Package spelling compares words that may be spelled differently, such as a mistyped key or flag.
 package spelling
 
 // Nearest returns the known word closest to word, or "" if none is close. A word is close if the

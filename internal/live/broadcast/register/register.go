@@ -70,6 +70,8 @@ type Options struct {
 	// LengthFrom, which must be set with Talks, returns the length of a session's local recording from
 	// its first keyframe at or after a segment.
 	LengthFrom func(session string, segment uint64) (time.Duration, error)
+	// HasCalendar reports whether the stream with a UUID starts by itself.
+	HasCalendar func(ctx context.Context, stream string) (bool, error)
 }
 
 // Register implements broadcast.Register. It is safe for concurrent use.
@@ -246,7 +248,7 @@ func (r *Register) End(ctx context.Context, session string, outcome broadcast.Ou
 	var replay *catalog.Video
 	// withholdReplay makes the replay private if its content requires that, before the replay
 	// exists.
-	err := r.withholdReplay(ctx, session, known, outcome.Partial)
+	err := r.withholdReplay(ctx, ending{session: session, at: request.At, recorded: known, isPartial: outcome.Partial})
 	if err == nil {
 		request.ReplayName = r.ReplayName(ctx, session)
 		replay, err = r.catalog.EndSession(ctx, request)

@@ -131,8 +131,8 @@ func (r *Rollovers) RollOver(ctx context.Context, l *broadcast.Live, split *broa
 	if err != nil {
 		return broadcast.OpenBroadcast{}, fmt.Errorf("read settings: %w", err)
 	}
-	const partial = false // the ingest node itself rolls over, so no node has recorded more
-	if err := r.Register.withholdReplay(ctx, split.Session, split.Recorded, partial); err != nil {
+	at := r.Register.clusterTime(split.At)
+	if err := r.Register.withholdReplay(ctx, ending{session: split.Session, at: at, recorded: split.Recorded}); err != nil {
 		return broadcast.OpenBroadcast{}, err
 	}
 	recorded := &split.Recorded
@@ -140,7 +140,7 @@ func (r *Rollovers) RollOver(ctx context.Context, l *broadcast.Live, split *broa
 		Session:    split.Session,
 		Next:       broadcast.NextSession(split.Session),
 		Segment:    split.Segment,
-		At:         r.Register.clusterTime(split.At),
+		At:         at,
 		NoReplay:   !settings.Replays.Allowed,
 		ReplayName: r.Register.ReplayName(ctx, split.Session),
 		Recording: catalog.Recording{

@@ -19,20 +19,27 @@ func (r *Register) talk(ctx context.Context, session string) (*talks.Session, er
 	return r.Talks.Session(ctx, session)
 }
 
-// talkRecording describes a session's media for talks.Store.Withheld. partial is true if another
-// node may have recorded more than this one.
-func (r *Register) talkRecording(session string, length time.Duration, partial bool) talks.Recording {
+// talkRecording describes a session for talks.Store.Withheld.
+func (r *Register) talkRecording(ctx context.Context, e ending) (talks.Recording, error) {
 	lengthFrom := func(segment uint64) time.Duration {
-		rest, err := r.LengthFrom(session, segment)
+		rest, err := r.LengthFrom(e.session, segment)
 		if err != nil {
 			return talks.Unknown
 		}
-		if partial {
+		if e.isPartial {
 			return talks.Unknown
 		}
 		return rest
 	}
-	return talks.Recording{Length: length, LengthFrom: lengthFrom}
+	recording := talks.Recording{Length: e.recorded.Duration, LengthFrom: lengthFrom, End: e.at}
+	if r.HasCalendar == nil {
+		return recording, nil
+	}
+	session, err := r.catalog.Session(ctx, e.session)
+	if err == nil {
+		recording.IsScheduled, err = r.HasCalendar(ctx, session.Video)
+	}
+	return recording, catalog.IgnoreNotFound(err)
 }
 
 // currentMark returns a stream's last mark, or the zero Mark if it has none. A mark records that
