@@ -28,6 +28,7 @@ func (n *features) attachChecks() {
 	n.checks.Add(n.calendar.Check(localRecorder{n.streams}))
 	n.checks.Add(n.captions.SavingCheck())
 	n.checks.Add(n.talks.Check())
+	n.checks.Add(n.talkStarter.OverrunCheck())
 
 	n.checks.Add(n.store.Checks()...)
 	n.checks.Add(n.replicas.Check())
@@ -63,7 +64,11 @@ func (n *features) attachChecks() {
 // attachSpeechChecks adds the checks of a stream's interpreters and captioner. To know whether
 // anyone is speaking, they need the results of the stream's ingest node, which n.alerts collects.
 func (n *features) attachSpeechChecks() {
-	detector := speech.Detector{Results: n.alerts, Program: talks.Intervals{Store: n.talks, Library: n.library}}
+	detector := speech.Detector{Results: n.alerts, Program: n.talkIntervals()}
 	n.checks.Add(languages.Interpreters{Store: n.languages.Store, Lives: n.lives, Speech: detector}.Check())
 	n.checks.Add(n.captions.CaptionerCheck(detector))
+}
+
+func (n *streams) talkIntervals() talks.Intervals {
+	return talks.Intervals{Store: n.talks, Library: n.library, StartsByItself: n.calendar.HasCalendar}
 }

@@ -56,6 +56,7 @@ func faults() []fault { return slices.Concat(ordinaryFaults(), rootFaults) }
 func ordinaryFaults() []fault {
 	return slices.Concat(
 		streamFaults, jobFaults, deviceFaults, peopleFaults, viewerFaults, outgoingFaults, storageFaults, replayFaults, siteFaults,
+		talkFaults,
 	)
 }
 

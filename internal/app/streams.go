@@ -117,7 +117,7 @@ func newStreams(ctx context.Context, s *storage) (*streams, error) {
 		return nil, err
 	}
 	n.later.delays.Bind(n.delays)
-	n.talkHolds, err = talks.OpenHolds(n.cfg.Data, n.library, n.log)
+	n.talkHolds, err = talks.OpenHolds(n.cfg.Data, n.talks, n.library, n.log)
 	if err != nil {
 		return nil, err
 	}

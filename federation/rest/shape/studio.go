@@ -72,7 +72,7 @@ type StudioSession struct {
 
 // StudioRecording is the status of the recording.
 type StudioRecording struct {
-	On      bool    `json:"on"`
+	On      bool    `json:"on" doc:"A recording is open. See status.recordingPause for whether it is paused."`
 	Bytes   int64   `json:"bytes"`
 	Seconds float64 `json:"seconds"`
 	Error   string  `json:"error" doc:"Error that currently prevents recording; empty if there is none."`

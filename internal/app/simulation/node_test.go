@@ -112,7 +112,7 @@ func (n *node) start() {
 	}, log)
 	claims := session.New(session.Options{Proposer: p, Reader: n.db, Self: n.id, Log: log, Peers: p, Certain: p.barrier, Folder: folder})
 	reg := register.New(p.catalog, p.replicas, register.Options{Talks: p.talks, LengthFrom: p.replicas.LengthFrom})
-	holds, err := talks.OpenHolds(n.data, p.library, log)
+	holds, err := talks.OpenHolds(n.data, p.talks, p.library, log)
 	assert.NoError(c.t, err)
 	p.lives = broadcast.New(broadcast.Options{
 		Config: broadcast.Config{Grace: grace, Takeover: 3 * time.Second}, Hub: hub, Register: reg, Claims: claims,

@@ -63,6 +63,8 @@ type Library struct {
 	cache map[string]*entry
 	// suspended counts the calls of SuspendRecording that are in effect.
 	suspended map[media.LiveID]int
+	// unrecordedAt has the streams that were last seen in an unrecorded talk, with the state index.
+	unrecordedAt map[media.LiveID]uint64
 }
 
 // entry is the cached state of one video. For a stream, the cutoff says which of its earlier media
@@ -92,6 +94,8 @@ func NewWith(c Catalog, t Tokens, log *slog.Logger, o Options) *Library {
 		log:       log,
 		cache:     map[string]*entry{},
 		suspended: map[media.LiveID]int{},
+
+		unrecordedAt: map[media.LiveID]uint64{},
 	}
 }
 
@@ -320,12 +324,6 @@ func (l *Library) FirstKept(id media.LiveID) uint64 {
 		return math.MaxUint64
 	}
 	return e.cutoff.FirstKept()
-}
-
-// InUnrecordedTalk reports whether a stream is in a talk that must not be recorded, even if the start
-// of that talk is not committed. It returns true if the catalog cannot be read.
-func (l *Library) InUnrecordedTalk(id media.LiveID) bool {
-	return l.FirstKept(id) == math.MaxUint64
 }
 
 // TalkStart returns the segment at which the crew last started or finished a talk in a stream. It

@@ -69,6 +69,9 @@ func (s *Service) scheduledStreams() []media.LiveID {
 	return s.streams
 }
 
+// HasCalendar reports whether a stream goes live by itself.
+func (s *Service) HasCalendar(id media.LiveID) bool { return slices.Contains(s.scheduledStreams(), id) }
+
 // all yields the calendars that can be read.
 func (s *Service) all(ctx context.Context) iter.Seq2[media.LiveID, *view] {
 	streams := s.scheduledStreams()

@@ -1,6 +1,7 @@
 package talks
 
 import (
+	"context"
 	"encoding/json"
 	"errors"
 	"fmt"
@@ -9,9 +10,11 @@ import (
 	"maps"
 	"os"
 	"path/filepath"
+	"slices"
 	"strings"
 	"sync"
 
+	"shoal/internal/catalog"
 	"shoal/internal/catalog/library"
 	"shoal/internal/media"
 	"shoal/internal/sys/atomicfile"
@@ -29,7 +32,21 @@ type hold struct {
 	// A stored mark ends the hold only if its segment is greater than After.
 	After uint64 `json:"after"`
 
-	resume func() // ends this hold's suspension of the recording
+	resume   func() // ends this hold's suspension of the recording
+	isLoaded bool   // it comes from a file
+}
+
+// isFounded reports whether the hold can be for a refused talk of the program. Up to 0.7.0, a break
+// caused a hold too, and so did a failed lookup on the previous ingest node.
+func (h *hold) isFounded(p *Program) bool {
+	switch {
+	case h.Talk != nil:
+		return h.Talk.IsRefused()
+	case h.isLoaded:
+		return slices.ContainsFunc(p.Talks, Talk.IsRefused)
+	}
+	// The previous ingest node may know of a refusal that it could not commit.
+	return slices.ContainsFunc(p.Talks, func(t Talk) bool { return !t.IsBreak() })
 }
 
 // Holds keeps this node from recording the unrecorded talks that have no mark, until the crew moves on.
@@ -38,6 +55,7 @@ type hold struct {
 // empty file can be created even on a full disk. Holds is safe for concurrent use.
 type Holds struct {
 	dir     string
+	store   *Store
 	library *library.Library
 	log     *slog.Logger
 	added   chan struct{}
@@ -48,12 +66,12 @@ type Holds struct {
 }
 
 // OpenHolds loads the holds in the directory dir. It must be called before any broadcast resumes.
-func OpenHolds(dir string, lib *library.Library, log *slog.Logger) (*Holds, error) {
+func OpenHolds(dir string, store *Store, lib *library.Library, log *slog.Logger) (*Holds, error) {
 	files, err := os.ReadDir(dir)
 	if err != nil {
 		return nil, fmt.Errorf("look for unrecorded talks: %w", err)
 	}
-	h := &Holds{dir: dir, library: lib, log: log, added: make(chan struct{}, 1), all: map[media.LiveID]*hold{}}
+	h := &Holds{dir: dir, store: store, library: lib, log: log, added: make(chan struct{}, 1), all: map[media.LiveID]*hold{}}
 	for _, file := range files {
 		if id, ok := strings.CutPrefix(file.Name(), holdFilePrefix); ok {
 			h.load(media.LiveID(id))
@@ -74,16 +92,44 @@ func (h *Holds) load(id media.LiveID) {
 		// An empty or damaged file still suspends recording, until a mark after the current one.
 		saved = hold{After: h.library.TalkStart(id)}
 	}
-	saved.resume = h.library.SuspendRecording(id)
+	saved.resume, saved.isLoaded = h.library.SuspendRecording(id), true
 	h.all[id] = &saved
+}
+
+// Refresh implements broadcast.TalkHolds. It also ends a hold that cannot be for a refused talk.
+func (h *Holds) Refresh(ctx context.Context, id media.LiveID) error {
+	if held := h.get(id); held != nil {
+		isFounded, err := h.isFounded(ctx, id, held)
+		if err != nil {
+			return err
+		}
+		if !isFounded {
+			h.release(id, held)
+		}
+	}
+	_, err := h.library.Cutoff(id)
+	return catalog.IgnoreNotFound(err)
+}
+
+func (h *Holds) isFounded(ctx context.Context, id media.LiveID, held *hold) (bool, error) {
+	stream, _, err := h.library.Stream(id)
+	if err != nil {
+		return false, catalog.IgnoreNotFound(err)
+	}
+	p, err := h.store.Get(ctx, stream.ID)
+	return held.isFounded(&p), err
 }
 
 // Inherit implements broadcast.TalkHolds. It is called when this node takes over a stream whose media
 // must not be recorded, starting at the segment numbered first. It adds a hold, unless the stored
-// marks (which h.library reads) already show that unrecorded talk or a later talk.
-func (h *Holds) Inherit(id media.LiveID, first uint64) {
-	isKnown := h.library.InUnrecordedTalk(id) || h.library.TalkStart(id) >= first
-	if !isKnown {
+// marks (which h.library reads) already show that unrecorded talk or a later talk, or the program
+// cannot have one.
+func (h *Holds) Inherit(ctx context.Context, id media.LiveID, first uint64) {
+	if h.library.InUnrecordedTalk(id) || h.library.TalkStart(id) >= first {
+		return
+	}
+	isFounded, err := h.isFounded(ctx, id, &hold{})
+	if isFounded || err != nil { // after an error the flags count, until Starter.Run has read the program
 		h.add(id, nil, first-1) // the talk is unknown, and any mark from first on ends the hold
 	}
 }

@@ -158,10 +158,13 @@ func (s *Starter) settle(ctx context.Context, id media.LiveID, held *hold) {
 		holds.release(id, held)
 		return
 	}
+	if err == nil {
+		err = holds.Refresh(ctx, id)
+	}
 	if err != nil {
 		return // Run tries again
 	}
-	// A mark cannot be stored for an unknown talk, and is not needed if a press has replaced the hold.
+	// A mark cannot be stored for an unknown talk, and is not needed if the hold has ended or been replaced.
 	if held.Talk == nil || holds.get(id) != held {
 		return
 	}

@@ -104,15 +104,16 @@ func (a *actor) status() Status {
 		s.Fallback, s.SourceName = a.session.request.Fallback, cmp.Or(a.session.presenter, a.session.program)
 		s.Scheduled, s.Filler = s.Fallback && a.session.planned, a.session.request.isFiller()
 	}
-	stream, recording := a.stream, a.recording
+	stream, recording, session := a.stream, a.recording, a.session
 	a.mu.Unlock()
+	s.HasFallback = s.State == Interrupted && a.lives.HasFallback != nil && a.lives.HasFallback(a.id)
 	s.Info = live.Info{Live: a.id}
 	if stream != nil {
 		s.Info = stream.Info()
 	}
 	if recording != nil {
-		s.Recording = RecordingStatus{On: true, Progress: recording.Progress()}
-		if holds := a.lives.TalkHolds; holds != nil && holds.InUnknownTalk(a.id) {
+		s.Recording = RecordingStatus{On: true, Pause: a.recordingPause(session), Progress: recording.Progress()}
+		if s.Recording.Pause == PausedForUnknownTalk {
 			s.Recording.Err = errUnknownTalk
 		}
 	}
@@ -167,6 +168,9 @@ func (a *actor) publish(ctx context.Context, settings *Live, r Request) (*Sessio
 // caller must hold a.transition.
 func (a *actor) startSession(ctx context.Context, settings *Live, r Request) (*Session, error) {
 	if err := a.checkStillOnAir(ctx, settings, r.Key); err != nil {
+		return nil, err
+	}
+	if err := a.lives.refreshTalk(ctx, settings); err != nil {
 		return nil, err
 	}
 	// A source that cannot send media yet must not displace the current one. r.previous is set only

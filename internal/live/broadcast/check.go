@@ -17,6 +17,7 @@ var (
 	recordingStopped = recordingFault("recording_stopped", health.Release040)
 	// recordingStalled means that the disk has stopped writing without an error.
 	recordingStalled = recordingFault("recording_stalled", health.Release070)
+	recordingHeld    = recordingFault("recording_held", health.Release080)
 )
 
 func recordingFault(code string, emailedSince health.Release) *health.Reason {
@@ -29,7 +30,7 @@ func (l *Lives) RecordingCheck() health.Check {
 	return health.Check{
 		Name:    "recording",
 		Scope:   health.OfBroadcast,
-		Reasons: []*health.Reason{recordingStopped, recordingStalled},
+		Reasons: []*health.Reason{recordingStopped, recordingStalled, recordingHeld},
 		Observe: l.observeRecordings,
 	}
 }
@@ -50,11 +51,13 @@ func recordingResult(s *Status) health.Result {
 	id, recording := string(s.ID), &s.Recording
 	var r health.Result
 	switch unsynced := recording.Unsynced(); {
+	case recording.Pause == PausedForUnknownTalk:
+		r = recordingHeld.Broken(id, "")
 	case recording.Err != nil:
 		r = recordingStopped.Broken(id, recording.Err.Error())
 	case unsynced > maxUnsynced:
 		r = recordingStalled.Broken(id, fmt.Sprintf("The last %.0f s have not reached the disk.", unsynced.Seconds()))
-	case s.State != Running:
+	case s.State != Running, recording.Pause != NotPaused, time.Since(s.Info.Updated) > staleAfter:
 		r = health.NotDue(id)
 	case !recording.On:
 		r = health.Pending(id)

@@ -43,6 +43,9 @@ type Status struct {
 	// DiskFree is how many more bytes the ingest node can record, or nil if that is unknown. It is
 	// set only by remote.Controller.Inspect.
 	DiskFree *int64
+	// HasFallback reports that a fallback or a schedule can play. The ingest node sets it while the
+	// stream is Interrupted.
+	HasFallback bool
 	// FromRehearsal reports that the encoder continues from its rehearsal. It is set only in the
 	// Status that is passed to the OnAir callback.
 	FromRehearsal bool
@@ -53,9 +56,23 @@ type Status struct {
 
 // RecordingStatus describes a broadcast's recording.
 type RecordingStatus struct {
-	On bool // a recording is running
+	On    bool // a recording is open, although it may be paused
+	Pause RecordingPause
 	Progress
 }
+
+// RecordingPause is the reason why media is kept off the disk on purpose. The API shows its values.
+type RecordingPause string
+
+// The reasons for a pause.
+const (
+	NotPaused        RecordingPause = ""
+	PausedForRefusal RecordingPause = "refusal" // the crew has started a talk that must not be recorded
+	// PausedForUnknownTalk means that such a talk may still be running; see TalkHolds.
+	PausedForUnknownTalk RecordingPause = "unknown_talk"
+	// PausedForBreak means that the crew has taken the stream off the air. Only package status sets it.
+	PausedForBreak RecordingPause = "break"
+)
 
 // State is a stream's stage in its lifecycle.
 type State uint8

@@ -17,6 +17,9 @@ type StreamStatus struct {
 	Level    string         `json:"level" enum:"idle,good,warning,error"`
 	Problem  *StreamFinding `json:"problem,omitempty" doc:"The worst finding, if it matters in this phase."`
 	Checking bool           `json:"checking,omitempty" doc:"One of the stream's checks has no result yet, such as a restream that is connecting."`
+
+	RecordingPause broadcast.RecordingPause `json:"recordingPause,omitempty" enum:"refusal,unknown_talk,break" doc:"Why nothing is being recorded although the disk works. Refusal: the current talk must not be recorded. Unknown talk: such a talk may still be running, so the crew must start the current one."`
+	NoSource       bool                     `json:"noSource,omitempty" doc:"The stream is on a break, and has nothing to resume with."`
 }
 
 // StreamFinding is the API's form of a vitals.Finding.
@@ -56,7 +59,7 @@ func Of(s, rehearsal *broadcast.Status, paused bool) StreamStatus {
 	if status.Phase == "unreachable" {
 		return status
 	}
-	status.Checking = s.Vitals.Pending
+	status.Checking, status.RecordingPause = s.Vitals.Pending, recordingPause(s, status.Phase)
 	// Each report lists its worst finding first.
 	worst := slices.IndexFunc(findings, func(f vitals.Finding) bool { return matters(f, status.Phase, s.Fallback) })
 	if worst >= 0 {
@@ -65,9 +68,19 @@ func Of(s, rehearsal *broadcast.Status, paused bool) StreamStatus {
 			status.Level = status.Problem.Severity
 		}
 	} else if status.Phase == "live" && !isReceiving(s) { // a finding takes several seconds to appear
-		return StreamStatus{Phase: "starting", Level: "warning"}
+		return StreamStatus{Phase: "starting", Level: "warning", RecordingPause: status.RecordingPause}
 	}
 	return status
+}
+
+func recordingPause(s *broadcast.Status, phase string) broadcast.RecordingPause {
+	switch {
+	case !s.State.IsOpen():
+		return broadcast.NotPaused
+	case phase == "break" && s.Recording.On:
+		return broadcast.PausedForBreak
+	}
+	return s.Recording.Pause
 }
 
 // phaseOf returns a stream's phase, with the level that it has without findings.
@@ -80,6 +93,8 @@ func phaseOf(s, rehearsal *broadcast.Status, paused bool, findings []vitals.Find
 		return StreamStatus{Phase: "offline", Level: "idle"}
 	case paused && s.State == broadcast.Running:
 		return StreamStatus{Phase: "pausing", Level: "warning"}
+	case paused && !canResume(s, rehearsal):
+		return StreamStatus{Phase: "break", Level: "error", NoSource: true}
 	case paused:
 		return StreamStatus{Phase: "break", Level: "warning"}
 	case s.State == broadcast.Interrupted && isHealthUnknown:
@@ -98,6 +113,11 @@ func phaseOf(s, rehearsal *broadcast.Status, paused bool, findings []vitals.Find
 		return StreamStatus{Phase: "schedule", Level: "good"}
 	}
 	return StreamStatus{Phase: "live", Level: "good"}
+}
+
+// canResume reports whether a paused broadcast has something to put on the air.
+func canResume(s, rehearsal *broadcast.Status) bool {
+	return s.HasFallback || s.HandsOver || rehearsal != nil && rehearsal.State == broadcast.Running
 }
 
 // matters reports whether a finding adds to what the phase says.

@@ -41,6 +41,7 @@ func TestOf(t *testing.T) {
 		"unreachable error":             Of(stream(interrupted, unknown), nil, false),
 		"pausing warning":               Of(stream(running), nil, true),
 		"break warning":                 Of(stream(interrupted), stream(running), true),
+		"break error":                   Of(stream(interrupted), stream(interrupted), true),
 		"rehearsal warning clock_slow":  Of(stream(broadcast.Ended), stream(running, slow), false),
 		"offline idle":                  Of(stream(broadcast.Ended, slow), nil, false),
 		"offline error rejected_memory": Of(stream(broadcast.Waiting), stream(broadcast.Waiting, rejected), false),

@@ -88,8 +88,9 @@ const (
 	Release050
 	Release060
 	Release070
+	Release080
 
-	LatestRelease = Release070
+	LatestRelease = Release080
 )
 
 // StudioPage is the Reason.Page of a stream's studio.

@@ -34,12 +34,14 @@ type health struct {
 	SourceName        string `json:",omitempty"`
 	Scheduled         bool   `json:",omitempty"`
 	HandsOver         bool   `json:",omitempty"`
+	HasFallback       bool   `json:",omitempty"`
 	Vitals            vitals.Report
 	Recording         bool
 	RecordedBytes     int64
 	RecordedDuration  time.Duration
 	RecordingError    string
-	DiskFree          *int64 `json:",omitempty"`
+	RecordingPause    broadcast.RecordingPause `json:",omitempty"`
+	DiskFree          *int64                   `json:",omitempty"`
 
 	Received, Synced, Lost time.Duration `json:",omitempty"` // media time received, synced to disk and never written
 }
@@ -79,10 +81,10 @@ func (ctl *Controller) Inspect(ctx context.Context, id media.LiveID) (broadcast.
 // copyTo adds the ingest node's report to this node's status of the stream.
 func (h *health) copyTo(s *broadcast.Status) {
 	s.State, s.Since, s.Encoder, s.Protocol, s.Fallback, s.Vitals = h.State, h.Since, h.Encoder, h.Protocol, h.Fallback, h.Vitals
-	s.SourceName, s.Scheduled, s.HandsOver = h.SourceName, h.Scheduled, h.HandsOver
+	s.SourceName, s.Scheduled, s.HandsOver, s.HasFallback = h.SourceName, h.Scheduled, h.HandsOver, h.HasFallback
 	s.Recording.On, s.Recording.Bytes, s.Recording.Duration = h.Recording, h.RecordedBytes, h.RecordedDuration
 	s.Recording.Received, s.Recording.Synced, s.Recording.Lost = h.Received, h.Synced, h.Lost
-	s.DiskFree = h.DiskFree
+	s.Recording.Pause, s.DiskFree = h.RecordingPause, h.DiskFree
 	if h.RecordingError != "" {
 		s.Recording.Err = errors.New(h.RecordingError)
 	}
@@ -185,11 +187,13 @@ func (ctl *Controller) localHealth(id media.LiveID) health {
 		SourceName:       s.SourceName,
 		Vitals:           s.Vitals,
 		Recording:        s.Recording.On,
+		RecordingPause:   s.Recording.Pause,
 		RecordedBytes:    s.Recording.Bytes,
 		RecordedDuration: s.Recording.Duration,
 		DiskFree:         ctl.diskFree(),
 		Scheduled:        s.Scheduled,
 		HandsOver:        s.HandsOver,
+		HasFallback:      s.HasFallback,
 		Received:         s.Recording.Received,
 		Synced:           s.Recording.Synced,
 		Lost:             s.Recording.Lost,

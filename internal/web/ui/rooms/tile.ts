@@ -10,6 +10,7 @@ import type { Player } from "../player/player.ts";
 import { brief, type Statuses } from "../studio/brief.ts";
 import { LevelMeter } from "../studio/level.ts";
 import { previewPlayer } from "../studio/preview-player.ts";
+import { toneOf } from "../studio/status.ts";
 import { text } from "../studio/text.ts";
 import "../words/crew.ts";
 import "../words/event.ts";
@@ -92,8 +93,7 @@ export class Tile {
     void this.talks.refresh(stream.name);
     const key = phases[status.phase];
     this.root.classList.toggle("on-air", key === "state.live");
-    const level = status.level === "good" && status.checking ? "idle" : status.level;
-    this.setStatus(level, [key && t(key), brief(status, stream.name)].filter(Boolean).join(" · "));
+    this.setStatus(toneOf(status), [key && t(key), brief(status, stream.name)].filter(Boolean).join(" · "));
     this.start.hidden = status.phase !== "rehearsal";
     this.goLive.setAttribute("aria-label", `${t("event.goLive")}: ${stream.name}`);
     if (status.phase !== this.phase) this.setPlaying(status.phase !== "offline");

@@ -23,10 +23,14 @@ export async function getStatuses(): Promise<Statuses> {
 
 /** Returns "" for a stream that is healthy or off the air. */
 export function brief(status: StreamStatus | undefined, streamName: string): string {
-  if (status?.level === "good" && status.checking) return t("brief.checking");
-  const phase = status && phases[status.phase];
-  const words = status?.problem && wordsOf(status.problem, streamName);
-  return [phase && t(phase), words ? t(words.title, words.args) : status?.problem?.text].filter(Boolean).join(" · ");
+  if (!status) return "";
+  const keys = [phases[status.phase]];
+  if (status.noSource) keys.push("brief.interrupted");
+  if (status.recordingPause === "refusal") keys.push("brief.refusal");
+  if (status.level === "good" && status.checking) keys.push("brief.checking");
+  const words = status.problem && wordsOf(status.problem, streamName);
+  const problem = words ? t(words.title, words.args) : status.problem?.text;
+  return [...keys.map((key) => key && t(key)), problem].filter(Boolean).join(" · ");
 }
 
 /** Like brief, but returns "" unless the stream needs attention. A break or a rehearsal does not. */

@@ -14,6 +14,7 @@ test("the status line follows the server's status", () => {
     [{ status: { phase: "live", level: "good" } }, "good", "room.status.good"],
     [{ status: { phase: "live", level: "good", checking: true } }, "idle", "room.status.checking"],
     [{ status: { phase: "live", level: "error", problem, checking: true } }, "error", "room.status.problem"],
+    [{ status: { phase: "live", level: "good", recordingPause: "refusal" } }, "idle", "room.status.refusal"],
     [{ status: { phase: "schedule", level: "good", checking: true } }, "idle", "room.status.schedule"],
     [{ status: { phase: "live", level: "error", problem } }, "error", "room.status.problem"],
     [{ status: { phase: "schedule", level: "good" } }, "good", "room.status.schedule"],

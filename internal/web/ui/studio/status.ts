@@ -42,16 +42,22 @@ export function viewOf(s: Studio, summarizing: boolean): View {
   return s.rehearsalRunning ? "live" : "before";
 }
 
+/** Returns a status's level, except that "good" needs every check's result and no pause in the recording. */
+export function toneOf({ level, checking, recordingPause }: NonNullable<Studio["status"]>): Status["tone"] {
+  return level === "good" && (checking || recordingPause) ? "idle" : level;
+}
+
 export function statusOf(s: Studio, page: PageState): Status {
   if (!page.reachable) return { tone: "error", key: "room.status.unreachable" };
   if (s.state === "replay") return { tone: "idle", key: "next.over" };
   if (!s.status) return { tone: "idle", key: `state.${s.state}` };
-  const { phase, level, problem, checking } = s.status;
-  const tone = level === "good" && checking ? "idle" : level;
+  const { phase, level, problem, recordingPause } = s.status;
+  const tone = toneOf(s.status);
   const status = (key: Key): Status => ({ tone, key, ...(problem && { problem }) });
   switch (phase) {
     case "live":
-      if (checking && !problem) return status("room.status.checking");
+      if (recordingPause === "refusal" && !problem) return status("room.status.refusal");
+      if (s.status.checking && !problem) return status("room.status.checking");
       return status(problem ? "room.status.problem" : "room.status.good");
     case "starting":
       return status("room.status.silent");

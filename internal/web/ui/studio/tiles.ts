@@ -70,8 +70,10 @@ function showRecording(s: Studio): void {
   const { recording: r } = s;
   const kept = s.saveReplay && !r.rewindOnly && !s.findings?.some(({ code }) => code === "quota_exceeded");
   const state = find("#recording-state");
-  state.classList.toggle("recording", kept && r.on && s.state === "live" && r.error === "");
-  if (kept && r.on) say(state, "live.recording.on", { time: span(r.seconds), size: bytes(r.bytes) });
+  const pause = s.saveReplay ? s.status?.recordingPause : undefined;
+  state.classList.toggle("recording", kept && r.on && s.state === "live" && r.error === "" && !pause);
+  if (pause) say(state, `live.recording.paused.${pause}`);
+  else if (kept && r.on) say(state, "live.recording.on", { time: span(r.seconds), size: bytes(r.bytes) });
   else say(state, kept ? "live.recording.wait" : "live.recording.off");
 
   const seconds = kept ? diskSeconds(s) : undefined;
@@ -82,7 +84,7 @@ function showRecording(s: Studio): void {
   left.classList.toggle("alarming", seconds !== undefined && seconds < shortDisk);
 
   const error = find("#recording-error");
-  error.hidden = r.error === "" || s.state === "replay";
+  error.hidden = r.error === "" || s.state === "replay" || pause === "unknown_talk"; // that has its own alert
   if (error.hidden) hush(error);
   else if (/recordings disk/.test(r.error)) say(error, "live.recording.disk");
   else if (/disk is full|no space/i.test(r.error)) say(error, "live.recording.full");
