@@ -38,6 +38,10 @@ func (s *checkSite) adviceOf(kind string) string {
 func (s *checkSite) encoderOn(address, key string) (stop func()) {
 	clip, err := encoder.Demo()
 	assert.NoError(s, err)
+	return s.clipOn(address, key, clip)
+}
+
+func (s *checkSite) clipOn(address, key string, clip *encoder.Clip) (stop func()) {
 	ctx, cancel := context.WithCancel(s.Context())
 	var running sync.WaitGroup
 	running.Go(func() {

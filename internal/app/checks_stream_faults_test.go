@@ -1,14 +1,19 @@
 package app_test
 
 import (
+	"bytes"
 	"fmt"
 	"sync/atomic"
 	"time"
 
 	"shoal/internal/catalog"
+	"shoal/internal/simulate/encoder"
+	"shoal/internal/testkit/assert"
+	"shoal/internal/testkit/clips"
 )
 
 var streamFaults = []fault{
+	{check: "source", name: "microphone is off", reason: "dead_air", arrange: microphoneOff},
 	{check: "source", name: "encoder is unplugged", reason: "source_lost", arrange: unpluggedEncoder},
 	{check: "internet", name: "line is cut", reason: "uplink_poor", arrange: cutLine},
 	{check: "playback", name: "phones freeze", reason: "stream_failing", arrange: freezingPhones},
@@ -19,6 +24,28 @@ func unpluggedEncoder(s *checkSite) scene {
 	c := s.newCable(s.node.Addr("rtmp").String())
 	s.encoderOn(c.address, key)
 	return c.cutScene(stream)
+}
+
+// microphoneOff sends a video with noise at -72 dBFS, under the default settings.
+func microphoneOff(s *checkSite) scene {
+	clip, err := encoder.LoadFLV(bytes.NewReader(clips.Encode(s.T, "-f lavfi -i testsrc=s=160x90:r=10 "+
+		"-f lavfi -i anoisesrc=a=0.0004:seed=1 -t 8 -pix_fmt yuv420p -c:v libx264 -g 20 -c:a aac -f flv -")))
+	assert.NoError(s, err)
+	stream, key := s.newPermanentStream(catalog.Public)
+	stop := s.broadcastOn(stream, key)
+	return scene{
+		stream:  stream,
+		finding: "audio_silent",
+		delay:   90 * time.Second,
+		breakIt: func() {
+			stop()
+			stop = s.clipOn(s.node.Addr("rtmp").String(), key, clip)
+		},
+		repair: func() {
+			stop()
+			s.broadcastOn(stream, key)
+		},
+	}
 }
 
 func cutLine(s *checkSite) scene {

@@ -121,12 +121,13 @@ func (n *database) ownerNotifier(kind notices.Kind) func(context.Context, media.
 func (n *streams) attachDeadAir(stations *station.Service) *deadair.Monitor {
 	selector := &deadair.Selector{
 		Lives: n.lives, Hub: n.hub, Library: n.library, Settings: n.settings, Cluster: n.cluster, ImpliedBy: fallback.SettingName,
+		Catalog: n.catalog, Stations: n.stations,
 		AudioOnly: func(id media.LiveID) bool { _, audioOnly := n.recorder.LatestInit(n.lives, id); return audioOnly },
 	}
 	kinds := map[deadair.Reason]notices.Kind{deadair.NoSource: notices.NoSource, deadair.Silence: notices.Silence}
 	monitor := deadair.New(deadair.Options{
 		Streams: selector.List, Measure: deadair.Meter{Sandbox: n.sandbox}.Measure, Log: n.log, Metrics: n.metrics,
-		OnSilence: stations.SilenceDetected,
+		OnSilence: stations.SilenceDetected, ExpectsSilence: n.talkIntervals().ExpectsSilence,
 		Notify: func(ctx context.Context, id media.LiveID, r deadair.Reason) error {
 			return errors.Join(n.notices.AboutStream(ctx, string(id), kinds[r]), n.webhooks.ReportDeadAir(ctx, string(id), string(r)))
 		},

@@ -26,6 +26,7 @@ func (n *outputs) attachStreamMonitor(deadAir *deadair.Monitor) *streammon.Monit
 			return n.viewerCount(string(id)), n.statusBoard.Delivery(string(id), n.held.Delivery(id)).Freezing
 		},
 		DeadAir:     deadAir,
+		Program:     n.talkIntervals(),
 		Nodes:       n.statusBoard,
 		Agent:       n.agent,
 		Relay:       n.relay,

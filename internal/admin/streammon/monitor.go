@@ -6,6 +6,7 @@ package streammon
 import (
 	"context"
 	"log/slog"
+	"slices"
 	"sync"
 	"sync/atomic"
 	"time"
@@ -43,6 +44,7 @@ type Options struct {
 	// Audience counts a stream's viewers on all nodes.
 	Audience func(media.LiveID) (viewers, freezing int)
 	DeadAir  *deadair.Monitor
+	Program  Program
 
 	Nodes *nodes.Board
 	Agent *agent.Agent
@@ -52,6 +54,12 @@ type Options struct {
 	OnSpareLine func() bool
 
 	Log *slog.Logger
+}
+
+// Program knows the rooms' talks.
+type Program interface {
+	// ExpectsSilence reports whether a stream's program has a break, or is between two talks.
+	ExpectsSilence(context.Context, media.LiveID) bool
 }
 
 // Monitor follows the broadcasts that are open on this node.
@@ -106,6 +114,7 @@ func (m *Monitor) sample(ctx context.Context) {
 	for i := range open {
 		s := &open[i]
 		d := vitals.Delivery{DeadAir: m.o.DeadAir.Active()[s.ID] == deadair.Silence, IngestLost: lostNode(s, m.o.Self) != ""}
+		d.OnBreak = m.isOnBreak(ctx, s)
 		// Just after a start or an interruption, the viewers' reports of freezes are not
 		// meaningful.
 		if s.State == broadcast.Running && time.Since(s.Since) > settleTime {
@@ -125,6 +134,18 @@ func (m *Monitor) sample(ctx context.Context) {
 	}
 	m.receptions = receptions
 }
+
+// isOnBreak reports whether a broadcast, or the rehearsal that fills its break, may be silent.
+func (m *Monitor) isOnBreak(ctx context.Context, s *broadcast.Status) bool {
+	if s.RehearsalOf != "" {
+		return m.o.Lives.IsPaused(s.RehearsalOf)
+	}
+	// The program is read only when it can matter.
+	isSilent := s.Vitals.Silence > time.Second || slices.ContainsFunc(s.Vitals.Findings, isAboutSilence)
+	return isSilent && m.o.Program.ExpectsSilence(ctx, s.ID)
+}
+
+func isAboutSilence(f vitals.Finding) bool { return f.Code == vitals.AudioSilent }
 
 // lostNode returns the ID of a local broadcast's ingest node if that is another node, and otherwise
 // "". A broadcast of another node is open here only while that node is unreachable.

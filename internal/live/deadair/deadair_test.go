@@ -21,8 +21,8 @@ import (
 	"shoal/internal/testkit/clips"
 )
 
-// TestMonitor plays a script with one character per two-second segment: # is audio, . is silence, and
-// a space is a missing source.
+// TestMonitor plays a script with one character per two-second segment: # is audio, . is silence,
+// _ is silence during a break, and a space is a missing source.
 func TestMonitor(t *testing.T) {
 	sound, silence, absent := strings.Repeat("#", 40), strings.Repeat(".", 40), strings.Repeat(" ", 20)
 	for name, tt := range map[string]struct {
@@ -35,6 +35,8 @@ func TestMonitor(t *testing.T) {
 		"pauses":        {strings.Repeat("#"+silence[:12], 8), 0, nil, 30},
 		"silence":       {sound + silence + silence, 0, []Reason{Silence}, 20},
 		"silence twice": {silence + sound + silence, 0, []Reason{Silence, Silence}, 20},
+		"break":         {sound + strings.Repeat("_", 60) + silence[:10] + sound, 0, nil, 10},
+		"after a break": {sound + strings.Repeat("_", 60) + silence[:20], 0, []Reason{Silence}, 10},
 		"brief loss":    {sound + absent[:10] + sound, 0, nil, 6},
 		"lost":          {sound + absent + sound, 0, []Reason{NoSource}, 6},
 		"no quorum":     {absent + absent, 1, []Reason{NoSource}, 0},
@@ -43,10 +45,13 @@ func TestMonitor(t *testing.T) {
 			synctest.Test(t, func(t *testing.T) {
 				var got []Reason
 				measured, start := 0, time.Now()
+				position := func() int { return min(int(time.Since(start)/(2*time.Second)), len(tt.script)-1) }
 				m := New(Options{
+					ExpectsSilence: func(context.Context, media.LiveID) bool { return tt.script[position()] == '_' },
+
 					Log: slog.New(slog.DiscardHandler), Metrics: prometheus.NewRegistry(),
 					Streams: func(context.Context) ([]Stream, error) {
-						n := min(int(time.Since(start)/(2*time.Second)), len(tt.script)-1)
+						n := position()
 						w := &live.Window{}
 						for i := max(0, n-30); i < n; i++ {
 							w.Segments = append(w.Segments, &media.Segment{Number: uint64(i), Complete: true, Size: 1, Duration: 2 * time.Second})
@@ -56,7 +61,7 @@ func TestMonitor(t *testing.T) {
 					Measure: func(_ context.Context, _ media.RenditionID, segments []*media.Segment) (l Level, _ error) {
 						measured++
 						for _, s := range segments {
-							if l.TrailingSilence += s.Duration; tt.script[s.Number] != '.' {
+							if l.TrailingSilence += s.Duration; !strings.ContainsRune("._", rune(tt.script[s.Number])) {
 								l = Level{Audible: true}
 							}
 						}

@@ -51,6 +51,8 @@ type Options struct {
 	// Measure returns the audio level of the given segments, including the length of the silence at
 	// their end. The segments share one init segment.
 	Measure func(ctx context.Context, id media.RenditionID, segments []*media.Segment) (Level, error)
+	// ExpectsSilence reports whether a stream's program has a break, or is between two talks.
+	ExpectsSilence func(context.Context, media.LiveID) bool
 	// Notify informs a stream's owner. It is retried if it fails.
 	Notify func(context.Context, media.LiveID, Reason) error
 	// OnSilence is called after each sample that finds a reportable silence. It may be nil.
@@ -155,6 +157,13 @@ func (m *Monitor) diagnose(ctx context.Context, s Stream, st *streamState) Reaso
 		return st.reason // until the threshold is reached, keep any earlier finding
 	}
 	st.absentSince = time.Time{}
+	// The program is not read between two samples of a stream that has sound. During a break,
+	// nextSample stays zero, so that no sample reaches back into it.
+	mayBeSilent := !st.silentSince.IsZero() || !now.Before(st.nextSample)
+	if mayBeSilent && m.ExpectsSilence(ctx, s.ID) {
+		st.silentSince, st.silentFor, st.nextSample = time.Time{}, 0, time.Time{}
+		return ""
+	}
 	m.sampleIfDue(ctx, s, st, now)
 	// Only what has been measured counts: the audio may have returned since the last sample.
 	if st.silentFor >= s.Threshold {

@@ -165,7 +165,7 @@ func (m *Monitor) checkAudioTrack(recent *totals) {
 	// The silence began quietSpan seconds before the condition first held.
 	hasLasted := c.active && m.secondEnd()-c.since >= longSilence-quietSpan*time.Second
 	isLong := m.delivery.DeadAir || hasLasted // DeadAir means that the decoded audio has long been silent
-	m.evaluate(audioSilent, !audioAbsent && (silent || m.delivery.DeadAir), boolToFloat(isLong))
+	m.evaluate(audioSilent, !audioAbsent && !m.delivery.OnBreak && (silent || m.delivery.DeadAir), boolToFloat(isLong))
 }
 
 func (m *Monitor) checkDropouts() {
@@ -177,7 +177,10 @@ func (m *Monitor) checkDropouts() {
 // checkClock reports an encoder whose media time drifts from real time. The drift is positive if
 // media time is ahead, and must exceed a threshold both in milliseconds and in percent.
 func (m *Monitor) checkClock() {
-	ms, percentage, ok := m.seconds.drift(m.run.startSecond)
+	ms, percentage, ok := m.seconds.drift(m.run.startSecond, shortDrift)
+	if !ok || percentage > -severeDriftPercent {
+		ms, percentage, ok = m.seconds.drift(m.run.startSecond, longDrift)
+	}
 	if !ok {
 		return // keep the previous findings
 	}

@@ -53,6 +53,7 @@ type Delivery struct {
 	Internet          *Internet // nil without a public server; immutable
 	Viewers, Freezing int
 	DeadAir           bool // the decoded audio has been silent for too long
+	OnBreak           bool // silence is intended
 	IngestLost        bool // the ingest node is unreachable, and this node keeps the broadcast open
 }
 

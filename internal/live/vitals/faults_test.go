@@ -245,6 +245,16 @@ func TestFindings(t *testing.T) {
 			code: ClockSlow, severity: Warning, from: between{34, 40}, values: map[string]between{"percent": {9, 11}, "seconds": {2, 6}},
 		},
 		{
+			name: "an encoder at half of its speed", seq: defaultStream.packets(), do: []encoder.Transform{paced(0.5)},
+			code: ClockSlow, severity: Warning, from: between{13, 18}, values: map[string]between{"percent": {48, 52}},
+		},
+		{
+			name: "an encoder that slows down to half of its speed", seq: defaultStream.packets(),
+			do:   []encoder.Transform{delayed(func(d time.Duration) time.Duration { return max(d-time.Minute, 0) })},
+			code: ClockSlow, severity: Warning, from: between{66, 74}, values: map[string]between{"percent": {48, 52}},
+			allowed: []string{BitRateCollapsed},
+		},
+		{
 			name: "an encoder at 0.98 of its speed, with jitter", seq: defaultStream.packets(), do: []encoder.Transform{paced(0.98), jitter(200 * time.Millisecond)},
 			code: ClockSlow, severity: Warning, from: between{36, 70}, values: map[string]between{"percent": {1, 3}, "seconds": {0.4, 2}},
 		},
