@@ -14,6 +14,7 @@ type Step int
 const (
 	StepReviews Step = iota + 1
 	StepScreening
+	StepReviewWebhook
 )
 
 // AddStep registers the SQL of a step. It panics if the step is invalid or already registered.

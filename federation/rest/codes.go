@@ -66,6 +66,8 @@ var refusalStatuses = map[string]int{
 	catalog.ErrAlreadyCrew.Code:           http.StatusConflict,
 	catalog.ErrLimitCrew.Code:             http.StatusBadRequest,
 	catalog.ErrCannotReopen.Code:          http.StatusConflict,
+	catalog.ErrRefusedTalk.Code:           http.StatusConflict,
+	catalog.ErrReviewChanged.Code:         http.StatusConflict,
 	catalog.ErrNameTaken.Code:             http.StatusConflict,
 	catalog.ErrNameRetired.Code:           http.StatusConflict,
 	catalog.ErrEmailTaken.Code:            http.StatusConflict,

@@ -113,6 +113,7 @@ func (c *call) videoBase(v *catalog.Video) shape.VideoBase {
 		MediaMissing:          c.mediaMissing(v),
 		EndedAt:               c.endedAt(v),
 		DatedTitle:            c.datedTitle(v),
+		MayContainRefusedTalk: v.MayContainRefusedTalk && c.CanManage(v),
 	}
 	c.addInterruption(&b, v)
 	if talk := c.recordedTalk(v); talk != nil {

@@ -162,6 +162,13 @@ func (a *API) getDescription(c *call, _ *None, _ *None) (shape.Description, erro
 func (a *API) putVideo(c *call, _ *None, b *shape.VideoChange) (None, error) {
 	change := videoChange(&b.VideoText)
 	change.Name = b.Name
+	if change.Privacy != nil && *change.Privacy != catalog.Private {
+		change.Reviewed = valueOr(b.Reviewed, false)
+		// The catalog refuses this too, but only after a thumbnail has been stored or grants revoked.
+		if c.Video.MayContainRefusedTalk && !change.Reviewed {
+			return None{}, catalog.ErrRefusedTalk
+		}
+	}
 	change.Description = omitUnchanged(change.Description, c.Video.Description)
 	change.Support = omitUnchanged(change.Support, c.Video.Support)
 	if b.ChannelID != nil && *b.ChannelID != c.Video.Channel.ID {

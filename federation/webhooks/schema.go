@@ -81,6 +81,16 @@ var triggers = triggerSQL("started", `AFTER UPDATE OF state ON video WHEN `+onAi
 			`json_object('id', NEW.id, 'title', NEW.title, 'url', '/moderation/reports',
 				'video', CASE NEW.kind WHEN 1 THEN NEW.ref ELSE nullif(NEW.video, '') END)`, ``, ``))
 
+// RegisterReviews repeats the event for a replay when it is published after it has waited for a review,
+// because it was private the first time. talks.RegisterReviews must be called too.
+func RegisterReviews(reg *state.Registry) {
+	const stream = `(SELECT uuid FROM video WHERE id = (SELECT room FROM replay_suspicion WHERE recording = OLD.recording))`
+	reg.AddStep(state.StepReviewWebhook, triggerSQL("review",
+		`AFTER DELETE ON withheld_audience WHEN OLD.recording IN (SELECT recording FROM replay_review)`,
+		enqueueSQL(ReplayReady, `v.updated`, videoDataSQL("v", `, 'duration', v.duration / 1000000000, 'stream', `+stream),
+			`, recording r, video v`, ` AND r.session = OLD.recording AND v.id = r.video_id AND v.privacy <> 3`)))
+}
+
 func triggerSQL(name, event, statement string) string {
 	return fmt.Sprintf("CREATE TRIGGER webhook_of_%s %s BEGIN\n\t%s;\nEND;\n", name, event, statement)
 }

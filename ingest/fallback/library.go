@@ -119,6 +119,9 @@ func (l Library) choose(
 		if err != nil {
 			return Setting{}, err
 		}
+		if v.MayContainRefusedTalk {
+			return Setting{}, catalog.ErrRefusedTalk
+		}
 		setting.Video = v.UUID
 		hasPublic = isForEveryone(v.Privacy)
 		if !hasPublic {
@@ -229,14 +232,15 @@ func (l Library) video(ctx context.Context, stream *catalog.Video, ref string) (
 	return v, err
 }
 
-// allowed rereads a stream and a video. It returns ErrNotFound unless s allows the video.
+// allowed rereads a stream and a video. It returns ErrNotFound unless s allows the video. No consent
+// covers one that may contain a refused talk.
 func (l Library) allowed(ctx context.Context, id media.LiveID, s *Setting, video int64) (catalog.Video, error) {
 	stream, err := l.Catalog.Video(ctx, string(id))
 	if err != nil {
 		return catalog.Video{}, err
 	}
 	v, err := l.video(ctx, &stream, strconv.FormatInt(video, 10))
-	if err == nil && !s.allows(&stream, entryOf(&v)) {
+	if err == nil && (v.MayContainRefusedTalk || !s.allows(&stream, entryOf(&v))) {
 		return catalog.Video{}, ErrNotFound
 	}
 	return v, err

@@ -20,7 +20,7 @@ var readOnlyOperations = []string{
 	// Reports and recordings.
 	"getAudience", "getSummary", "getEventReport", "exportEventReport", "listPlays", "exportPlayLog",
 	"getListenerHours", "getListeners", "exportListenerHours",
-	"getTranscoding", "planArchive", "downloadArchive", "downloadOwnVideo", "getTimeline", "getTimelineEdit",
+	"getTranscoding", "planArchive", "downloadArchive", "downloadOwnVideo", "getTimeline", "getTimelineEdit", "listReviews",
 	// Moderation.
 	"listAbuses", "listComments", "listRegistrations", "listUsers", "getUser",
 	// Monitoring.

@@ -42,6 +42,7 @@ import (
 	"shoal/internal/storage/publishing"
 	"shoal/internal/storage/replaylanguages"
 	"shoal/internal/storage/replica"
+	"shoal/internal/storage/review"
 	"shoal/internal/storage/trim"
 	"shoal/internal/sys/effect"
 	"shoal/internal/sys/effect/precondition"
@@ -115,6 +116,8 @@ func commands(version string) *state.Registry {
 	replaylanguages.Register(reg)
 	catalog.RegisterDropouts(reg)
 	aircheck.Register(reg)
+	review.Register(reg)
+	webhooks.RegisterReviews(reg)
 	talks.RegisterReviews(reg)
 	talks.RegisterScreening(reg)
 	markEssential(reg)

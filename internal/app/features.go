@@ -21,6 +21,7 @@ import (
 	"shoal/internal/live/capacity"
 	"shoal/internal/live/deadair"
 	"shoal/internal/media"
+	"shoal/internal/storage/review"
 	"shoal/internal/storage/timeline"
 	"shoal/internal/storage/trim"
 	"shoal/segmenter/replay"
@@ -52,7 +53,9 @@ func newFeatures(o *outputs) *features {
 	n.attachRestream()
 	n.mount(n.ladder.Register(n.jobs, n.metrics, n.ownerNotifier(notices.RungDropped)))
 	editor := &trim.Editor{Store: n.trims, Catalog: n.catalog, Thumbnails: n.gallery, Recuts: n.recuts, Stations: n.stations}
-	n.mount(trim.Routes{Editor: editor, Replicas: n.replicas})
+	trims := trim.Routes{Editor: editor, Replicas: n.replicas}
+	n.mount(trims)
+	n.mount(review.Routes{Proposer: n.queue, State: n.queue, Trims: trims})
 	n.station = n.attachStations()
 	archive := n.attachStationArchive()
 	n.mount(&timeline.Service{

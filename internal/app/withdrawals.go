@@ -10,6 +10,7 @@ import (
 // withdrawalKinds returns everything that a restore, a join or a promotion must not bring back.
 func (n *services) withdrawalKinds() withdrawals.Registry {
 	return slices.Concat(
+		[]withdrawals.Kind{n.talks.SuspicionWithdrawals()},
 		withdrawals.OfCatalog(n.queue, n.queue),
 		withdrawals.OfStreamSettings(n.settings),
 		withdrawals.OfSiteSettings(n.siteConfig),

@@ -85,7 +85,7 @@ func (cmd saveDropouts) Apply(tx *state.Tx) (any, error) {
 	if err := writeVideo(tx, &v); err != nil {
 		return nil, err
 	}
-	if err := end.insertRecording(tx, &v, Session{UUID: cmd.Session}); err != nil {
+	if err := end.insertRecording(tx, &v, Session{UUID: cmd.Session}, nil); err != nil {
 		return nil, err
 	}
 	_, err = tx.Exec(`INSERT INTO dropout_replay VALUES (?, ?)`, v.ID, show.ID)

@@ -144,6 +144,8 @@ func (c *updateVideoV4) Declare() effect.Declaration {
 	return d
 }
 
+func (c *updateReviewed) Declare() effect.Declaration { return c.Update.Declare() }
+
 // findWithdrawal recognizes an update that does nothing but make a video private. It returns
 // Withdrawn, or AlreadyWithdrawn if the video is private already. A full queue confirms such a
 // repeat to the user without storing it, instead of refusing it.

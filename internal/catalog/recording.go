@@ -73,5 +73,9 @@ func (cmd correctRecording) Apply(tx *state.Tx) (any, error) {
 		return nil, err
 	}
 	v.Duration, v.Updated = time.Duration(duration), tx.Now()
-	return true, writeVideo(tx, &v)
+	if err := writeVideo(tx, &v); err != nil {
+		return nil, err
+	}
+	const atStart, atEnd = false, true // nobody has seen the new end
+	return true, ReopenReviewTx(tx, cmd.Session, atStart, atEnd)
 }

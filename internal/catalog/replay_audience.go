@@ -6,14 +6,26 @@ import (
 	"shoal/cluster/state"
 )
 
-// replayAudience decides who may watch the replay of a session that has none yet. It starts from
-// the owner's choice, and narrows that to any audience that the stream had earlier during the
-// session.
+// replayAudience decides who may watch the replay of a session that has none yet. That is nobody if
+// the replay is withheld.
 //
 // Every command that creates a replay calls it, with the session as it was before that command.
 // Released Raft commands must always give the same result, so a new rule may only depend on a new
 // table.
 func replayAudience(ctx context.Context, q state.Querier, stream *Video, s *Session) (Viewers, error) {
+	withheld, err := IsWithheld(ctx, q, s.UUID)
+	if err != nil {
+		return Viewers{Privacy: Private}, err
+	}
+	if withheld {
+		return Viewers{Privacy: Private}, nil
+	}
+	return unwithheldAudience(ctx, q, stream, s)
+}
+
+// unwithheldAudience starts from the owner's choice for a session's replay, and narrows that to any
+// audience that the stream had earlier during the session.
+func unwithheldAudience(ctx context.Context, q state.Querier, stream *Video, s *Session) (Viewers, error) {
 	viewers, err := chosenAudience(ctx, q, stream, s)
 	if err != nil {
 		return viewers, err
@@ -26,18 +38,9 @@ func replayAudience(ctx context.Context, q state.Querier, stream *Video, s *Sess
 }
 
 // chosenAudience returns the audience that the owner's settings give a session's replay. It is
-// Private if the replay was withheld (see WithholdReplay), or should be password-protected but has
-// no passwords.
+// Private if the replay should be password-protected but has no passwords.
 func chosenAudience(ctx context.Context, q state.Querier, stream *Video, s *Session) (Viewers, error) {
 	private := Viewers{Privacy: Private}
-	withheld, err := isWithheld(ctx, q, s.UUID)
-	if err != nil {
-		return private, err
-	}
-	if withheld {
-		return private, nil
-	}
-
 	privacy := s.ReplayPrivacy
 	if !s.End.IsZero() {
 		// The media has turned up after the end. It gets the audience that it would have had, unless

@@ -273,6 +273,10 @@ func (e endSession) convertToReplay(tx *state.Tx, v Video, s Session) error {
 	if err != nil {
 		return err
 	}
+	withheld, err := withheldAudienceOf(context.Background(), tx, &v, &s)
+	if err != nil {
+		return err
+	}
 	e.publishReplay(tx, &v, viewers.Privacy)
 	// Raising the access version invalidates the media tokens that were issued for the stream.
 	if v.Privacy != previous {
@@ -284,7 +288,7 @@ func (e endSession) convertToReplay(tx *state.Tx, v Video, s Session) error {
 	if err := writePasswords(tx, v.ID, viewers.Passwords); err != nil {
 		return err
 	}
-	return e.insertRecording(tx, &v, s)
+	return e.insertRecording(tx, &v, s, withheld)
 }
 
 // createReplay creates a replay as a new video, copied from the stream.
@@ -300,6 +304,10 @@ func (e endSession) createReplay(tx *state.Tx, stream Video, s Session) error {
 	if err != nil {
 		return err
 	}
+	withheld, err := withheldAudienceOf(context.Background(), tx, &stream, &s)
+	if err != nil {
+		return err
+	}
 	e.publishReplay(tx, &v, viewers.Privacy)
 	if err := writeVideo(tx, &v); err != nil {
 		return err
@@ -310,7 +318,7 @@ func (e endSession) createReplay(tx *state.Tx, stream Video, s Session) error {
 	if err := writePasswords(tx, v.ID, viewers.Passwords); err != nil {
 		return err
 	}
-	return e.insertRecording(tx, &v, s)
+	return e.insertRecording(tx, &v, s, withheld)
 }
 
 // datedName returns the default name of a replay that is a separate video.
@@ -335,12 +343,15 @@ func (e endSession) publishReplay(tx *state.Tx, v *Video, privacy Privacy) {
 	}
 }
 
-// insertRecording inserts the replay's recording row.
-func (e endSession) insertRecording(tx *state.Tx, v *Video, s Session) error {
+// insertRecording inserts the replay's recording row, with its withheld audience if it has one.
+func (e endSession) insertRecording(tx *state.Tx, v *Video, s Session, withheld *WithheldAudience) error {
 	r := e.Recording
 	_, err := tx.Exec(`INSERT INTO recording
 		(session, video_id, account_id, position, made, duration, bytes, width, height, rate, has_video, has_audio)
 		VALUES (?, ?, ?, 0, ?, ?, ?, ?, ?, ?, ?, ?)`,
 		s.UUID, v.ID, v.Channel.Account.ID, e.At, r.Duration, r.Bytes, r.Width, r.Height, r.Rate, r.Video, r.Audio)
-	return err
+	if err != nil {
+		return err
+	}
+	return SetWithheldAudienceTx(tx, s.UUID, withheld)
 }

@@ -20,6 +20,11 @@ func (c *Catalog) VideoOfRecording(ctx context.Context, session string) (Video, 
 	return state.Get(ctx, c.reader, func(q state.Querier) (Video, error) { return videoOfRecording(ctx, q, session) })
 }
 
+// ReadVideoOfRecording is like Catalog.VideoOfRecording, within a read of the state.
+func ReadVideoOfRecording(ctx context.Context, q state.Querier, session string) (Video, error) {
+	return videoOfRecording(ctx, q, session)
+}
+
 func videoOfRecording(ctx context.Context, q state.Querier, session string) (Video, error) {
 	return videoBy(ctx, q, `v.id = (SELECT video_id FROM recording WHERE session = ?)`, session)
 }

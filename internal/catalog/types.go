@@ -169,6 +169,8 @@ type Video struct {
 	// Remote holds the extra fields of a remote video, and is nil for a local one. A remote video
 	// never has Live or Recordings.
 	Remote *Remote `json:",omitempty"`
+	// MayContainRefusedTalk marks a private replay that must not leave the site without a person's review.
+	MayContainRefusedTalk bool `json:",omitempty"`
 }
 
 // LiveID returns the UUID as the type that the media packages use.

@@ -34,6 +34,8 @@ type VideoChange struct {
 	// PasswordHashes replace the video's passwords. They are kept only while the privacy
 	// is PasswordProtected.
 	PasswordHashes *[]string `narrow:"kind=video"`
+	// Reviewed confirms that Privacy may publish a video that has MayContainRefusedTalk.
+	Reviewed bool `json:"-" narrow:"none"`
 }
 
 // updateVideo is the original Raft command behind UpdateVideo. updateVideoV2 extends it.
@@ -61,7 +63,7 @@ func (updateVideo) Kind() string { return "catalog.video.update/1" }
 
 // UpdateVideo updates a video. Making a stream less public also restricts the privacy of its next
 // replay. UpdateVideo can return ErrNotFound for the video or the channel, ErrInvalid, ErrRemote,
-// or ErrDeclared for renaming a stream from a configuration file.
+// ErrRefusedTalk, or ErrDeclared for renaming a stream from a configuration file.
 func (c *Catalog) UpdateVideo(ctx context.Context, uuid string, change VideoChange) (Video, error) {
 	var check checker
 	check.line("name", change.Name, minVideoName, maxVideoName)
@@ -88,7 +90,7 @@ func (c *Catalog) UpdateVideo(ctx context.Context, uuid string, change VideoChan
 		ms := state.Millis(*change.Original)
 		original = &ms
 	}
-	return c.proposeVideoUpdate(ctx, updateVideo{
+	update := updateVideo{
 		UUID:        uuid,
 		Name:        change.Name,
 		Description: change.Description,
@@ -106,10 +108,16 @@ func (c *Catalog) UpdateVideo(ctx context.Context, uuid string, change VideoChan
 		Aspect:      change.Aspect,
 		Poster:      change.Poster,
 		Passwords:   change.PasswordHashes,
-	})
+	}
+	if change.Reviewed {
+		return c.proposeReviewed(ctx, update)
+	}
+	return c.proposeVideoUpdate(ctx, update)
 }
 
-func (u updateVideo) Apply(tx *state.Tx) (any, error) {
+func (u updateVideo) Apply(tx *state.Tx) (any, error) { return u.apply(tx, unreviewed) }
+
+func (u updateVideo) apply(tx *state.Tx, review reviewState) (any, error) {
 	ctx := context.Background()
 	v, err := localVideo(tx, u.UUID)
 	if err != nil {
@@ -132,6 +140,10 @@ func (u updateVideo) Apply(tx *state.Tx) (any, error) {
 	if u.Original != nil {
 		v.Original = state.Time(*u.Original)
 	}
+	isPublished := previous.Privacy == Private && v.Privacy != Private
+	if isPublished && v.MayContainRefusedTalk && review == unreviewed {
+		return nil, ErrRefusedTalk
+	}
 	if v.Live != nil && v.Live.Declared && v.Name != previous.Name {
 		return nil, ErrDeclared
 	}
@@ -151,12 +163,17 @@ func (u updateVideo) Apply(tx *state.Tx) (any, error) {
 	if passwordsChanged || v.Privacy != previous.Privacy {
 		v.Access++
 	}
-	if previous.Privacy == Private && v.Privacy != Private {
+	if isPublished {
 		v.Published = tx.Now() // first publication (PeerTube's VideoModel.setPrivacy)
 	}
 	v.Updated = tx.Now()
 	if err := writeVideo(tx, &v); err != nil {
 		return nil, err
+	}
+	if isPublished {
+		if err := settleReview(tx, &v, review); err != nil {
+			return nil, err
+		}
 	}
 	if u.Tags != nil {
 		if err := writeTags(tx, &v); err != nil {

@@ -84,7 +84,12 @@ func videoBy(ctx context.Context, q state.Querier, where string, args ...any) (V
 	}
 	v.Recordings, err = list(ctx, q, "the recordings of "+v.UUID, scanRecording,
 		`SELECT `+recordingColumns+` FROM recording WHERE video_id = ? ORDER BY position`, v.ID)
-	return v, err
+	if err != nil {
+		return v, err
+	}
+	single := []Video{v}
+	err = loadMarks(ctx, q, single)
+	return single[0], err
 }
 
 func videoByUUID(ctx context.Context, q state.Querier, uuid string) (Video, error) {
@@ -133,7 +138,7 @@ func videosByID(ctx context.Context, q state.Querier, ids []int64) ([]Video, err
 			sorted = append(sorted, *v)
 		}
 	}
-	return sorted, nil
+	return sorted, loadMarks(ctx, q, sorted)
 }
 
 // scanFunc adapts a function to the scanner interface.

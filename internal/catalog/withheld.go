@@ -57,10 +57,23 @@ func (withholdReplay) Kind() string { return "catalog.session.withhold/1" }
 
 func (w withholdReplay) Apply(tx *state.Tx) (any, error) { return nil, WithholdReplayTx(tx, w.Session) }
 
-// isWithheld reports whether WithholdReplay was called for a session. Commands of older releases
+// IsWithheld reports whether a session's replay is created private, because of WithholdReplay or because
+// it waits for a review.
+func IsWithheld(ctx context.Context, q state.Querier, session string) (bool, error) {
+	withheld, err := wasWithheld(ctx, q, session)
+	if err != nil {
+		return false, err
+	}
+	if withheld {
+		return true, nil
+	}
+	return awaitsReview(ctx, q, session)
+}
+
+// wasWithheld reports whether WithholdReplay was called for a session. Commands of older releases
 // may call it and still give the same result on every node: the table does not exist until all
 // nodes are upgraded, and until then the answer is false.
-func isWithheld(ctx context.Context, q state.Querier, session string) (bool, error) {
+func wasWithheld(ctx context.Context, q state.Querier, session string) (bool, error) {
 	migrated, err := state.HasTable(ctx, q, "withheld_session")
 	if err != nil {
 		return false, err

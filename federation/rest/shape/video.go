@@ -47,6 +47,8 @@ type VideoBase struct {
 	Talk *RecordedTalk `json:"talk,omitempty" doc:"Shoal extension: set for the replay of a talk."`
 
 	DatedTitle *DatedTitle `json:"datedTitle,omitempty" doc:"Shoal extension: set while a replay has a generated title with a date."`
+
+	MayContainRefusedTalk bool `json:"mayContainRefusedTalk,omitempty" doc:"Shoal extension, for those who manage the video: it may contain a talk that must not be recorded, and nobody has reviewed it."`
 }
 
 // Video is a video in a list.
@@ -174,6 +176,8 @@ type VideoChange struct {
 	ChannelID *int64  `json:"channelId" rule:"min=1"`
 	// OpenEarlierPart is Shoal's own field.
 	OpenEarlierPart *bool `json:"openEarlierPart" doc:"When a running stream becomes more public, also give the new audience what it has broadcast so far. By default that part cannot be rewound, and becomes a replay with the old privacy."`
+	// Reviewed is Shoal's own field.
+	Reviewed *bool `json:"reviewed" doc:"Must be true to publish a video that has mayContainRefusedTalk. Otherwise the update fails with refused_talk."`
 }
 
 // Description is a video's full description.

@@ -94,7 +94,7 @@ func (e *entry) recordLimits(q state.Querier, r rule, before snapshot) (changed 
 		return false, err
 	}
 	// Without quorum, only a video that the cluster does not know may become more public.
-	if e.Basis.Widens && !e.Basis.New {
+	if e.Basis.Widens && !e.Basis.New && !r.MayWiden {
 		return false, errNeedsQuorum
 	}
 	if begun != "" {

@@ -114,6 +114,8 @@ type talkReplay struct {
 	Private  bool    `json:"private"`
 	Duration float64 `json:"duration" doc:"In seconds."`
 	HasCut   bool    `json:"hasCut" doc:"It directly follows another replay; see moveCut."`
+
+	MayContainRefusedTalk bool `json:"mayContainRefusedTalk,omitempty" doc:"As for a video."`
 }
 
 // Operations implements api.Routes.
@@ -264,6 +266,8 @@ func (r *Routes) list(c *api.Call, _, _ *api.None) (talkList, error) {
 				Private:  v.Privacy == catalog.Private,
 				Duration: v.Duration.Seconds(),
 				HasCut:   v.HasCut,
+
+				MayContainRefusedTalk: v.MayContainRefusedTalk,
 			})
 		}
 	}

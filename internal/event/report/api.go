@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"math"
 	"net/http"
+	"slices"
 	"strconv"
 	"time"
 
@@ -111,7 +112,9 @@ func (q *reportQuery) filter(c *api.Call, zone *time.Location) (f talks.HistoryF
 }
 
 // columns is the header of the CSV file. Scripts may rely on the order, so add only at the end.
-var columns = []string{"start", "utc_offset", "room", "title", "speakers", "seconds_on_air", "peak_viewers", "minutes_watched"}
+var columns = []string{
+	"start", "utc_offset", "room", "title", "speakers", "seconds_on_air", "peak_viewers", "minutes_watched", "may_contain_refused_talk",
+}
 
 func (r Routes) export(c *api.Call, q *reportQuery, _ *api.None) (api.Raw, error) {
 	report, err := r.get(c, q, nil)
@@ -141,6 +144,10 @@ func (t *reportedTalk) row() []string {
 	if t.Watched != nil {
 		minutes = fmt.Sprintf("%.0f", math.Round(*t.Watched/60))
 	}
+	marked := ""
+	if slices.ContainsFunc(t.Replays, func(r reportedReplay) bool { return r.MayContainRefusedTalk }) {
+		marked = "yes"
+	}
 	return []string{
 		t.Start.Format(time.DateTime),
 		t.Start.Format("UTC-07:00"),
@@ -150,5 +157,6 @@ func (t *reportedTalk) row() []string {
 		fmt.Sprintf("%.0f", t.Duration),
 		strconv.Itoa(t.Peak),
 		minutes,
+		marked,
 	}
 }

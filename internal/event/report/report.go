@@ -44,6 +44,8 @@ type reportedReplay struct {
 	HasCut   bool    `json:"hasCut" doc:"It directly follows another replay; see moveCut."`
 
 	UndatedName string `json:"undatedName,omitempty" doc:"The name without its date, if Shoal has generated it."`
+
+	MayContainRefusedTalk bool `json:"mayContainRefusedTalk,omitempty" doc:"As for a video."`
 }
 
 // build returns the report, with one entry for each talk. A talk that was interrupted has several
@@ -115,6 +117,8 @@ func (t *reportedTalk) addSession(s *talks.Aired, now time.Time) {
 		Privacy:  int(s.Replay.Privacy),
 		Duration: s.Replay.Duration.Seconds(),
 		HasCut:   s.Replay.HasCut,
+
+		MayContainRefusedTalk: s.Replay.MayContainRefusedTalk,
 	})
 }
 

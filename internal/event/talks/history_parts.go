@@ -29,11 +29,21 @@ func withParts(ctx context.Context, q state.Querier, all []Aired) ([]Aired, erro
 		for i := range parts {
 			if parts[i].Edited {
 				all = addPart(all, &parts[i], &program)
+			} else if parts[i].MayContainRefusedTalk() {
+				markReplay(all, parts[i].Video)
 			}
 		}
 	}
 	slices.SortStableFunc(all, func(a, b Aired) int { return a.Start.Compare(b.Start) })
 	return all, nil
+}
+
+func markReplay(all []Aired, video string) {
+	for i := range all {
+		if all[i].ReplayID != 0 && all[i].Replay.UUID == video {
+			all[i].Replay.MayContainRefusedTalk = true
+		}
+	}
 }
 
 // addPart updates the entries whose replay is the part p, or adds an entry if there is none.

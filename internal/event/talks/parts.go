@@ -35,6 +35,8 @@ type Part struct {
 	// Mark is the number of the mark (the stored start or finish of a talk) at which Placement.Session
 	// began.
 	Mark int64
+	// Reviewed lists the refused talks for which a person has checked what the part's video shows.
+	Reviewed []string
 
 	duration   time.Duration // of the whole recording
 	sessionEnd time.Time
@@ -73,7 +75,7 @@ func Parts(ctx context.Context, q state.Querier, stream int64) ([]Part, error) {
 		return nil, err
 	}
 	place(all)
-	return all, nil
+	return all, addSuspicions(ctx, q, stream, all)
 }
 
 // optionalTables returns a WITH clause that defines parts (the stored Placements) and late (the marks

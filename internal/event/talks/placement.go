@@ -49,7 +49,8 @@ type Placement struct {
 	EndSegment   uint64 `json:"end"`
 
 	Talk string `json:"talk"`
-	// Unrecorded lists the unrecorded talks that the part may contain. An unknown one is "".
+	// Unrecorded lists the unrecorded talks that the part may contain. An unknown one is "". Once there
+	// is a ReviewsTable, an edit stores them as suspicions too, and Parts reads those instead.
 	Unrecorded []string `json:"unrecorded,omitempty"`
 	// Manual reports that a person has chosen the part and its talk on the timeline.
 	Manual bool `json:"manual,omitempty"`

@@ -32,6 +32,8 @@ type Replay struct {
 	Privacy  catalog.Privacy
 	Duration time.Duration
 	HasCut   bool // it directly follows another replay
+
+	MayContainRefusedTalk bool // see catalog.Video
 }
 
 // followsReplay is the SQL for Replay.HasCut of session s. The row k links s to the session p that
@@ -56,7 +58,20 @@ func (s *Store) Replays(ctx context.Context, stream int64) ([]Replay, error) {
 func (p *Part) isOfProgram() bool { return p.Video != "" && (p.hadProgram || p.Manual) }
 
 func (p *Part) replay() Replay {
-	return Replay{UUID: p.Video, Talk: p.Talk, Name: p.Name, Privacy: p.Privacy, Duration: p.Visible, HasCut: p.Follows}
+	return Replay{
+		UUID:                  p.Video,
+		Talk:                  p.Talk,
+		Name:                  p.Name,
+		Privacy:               p.Privacy,
+		Duration:              p.Visible,
+		HasCut:                p.Follows,
+		MayContainRefusedTalk: p.MayContainRefusedTalk(),
+	}
+}
+
+// MayContainRefusedTalk reports whether the part's video is marked; see catalog.Video.
+func (p *Part) MayContainRefusedTalk() bool {
+	return p.Privacy == catalog.Private && len(p.Unrecorded) > 0
 }
 
 // PartsAtCut returns the replay that ends where the given one starts, that one, and their stream.
@@ -145,8 +160,23 @@ func audienceOfPart(ctx context.Context, q state.Querier, replay string, p *Plac
 		return a, state.RowError(err, "audience of a replay", errNoCut)
 	}
 	refused, err := Refused(ctx, q, stream)
-	a.Passwords, a.unrecorded = []string{hashes}, len(p.Unrecorded) > 0 || slices.Contains(refused, p.Talk)
+	if err != nil {
+		return a, err
+	}
+	hasSuspicions, err := state.HasTable(ctx, q, ReviewsTable) // which then replace p.Unrecorded
+	a.Passwords, a.unrecorded = []string{hashes}, len(p.Unrecorded) > 0 && !hasSuspicions || slices.Contains(refused, p.Talk)
 	return a, err
+}
+
+// passesMark reports whether media would move from a marked replay into one that is not private.
+func passesMark(ctx context.Context, q state.Querier, from, to string) (bool, error) {
+	migrated, err := state.HasTable(ctx, q, ReviewsTable)
+	if !migrated {
+		return false, err
+	}
+	return state.Value[bool](ctx, q, "mark of a replay", `SELECT EXISTS (
+		SELECT 1 FROM video v CROSS JOIN recording r ON r.video_id = v.id CROSS JOIN replay_suspicion x ON x.recording = r.session
+		WHERE v.uuid = ? AND x.marks) AND EXISTS (SELECT 1 FROM video WHERE uuid = ? AND privacy <> ?)`, from, to, catalog.Private)
 }
 
 // CheckMove refuses to move media from one replay to another if that would widen its audience. A Raft
@@ -157,7 +187,11 @@ func CheckMove(ctx context.Context, q state.Querier, from, to string) error {
 	if err != nil {
 		return err
 	}
-	if source.unrecorded {
+	wouldPassMark, err := passesMark(ctx, q, from, to)
+	if err != nil {
+		return err
+	}
+	if source.unrecorded || wouldPassMark {
 		return errUnrecorded
 	}
 	target, err := audienceOf(ctx, q, to)

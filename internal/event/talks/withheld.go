@@ -59,6 +59,10 @@ func (s *Store) Withheld(ctx context.Context, session *Session, r Recording) (bo
 	if session.SavesReplay {
 		err = s.proposeSuspicions(ctx, suspect{Suspicions: found})
 	}
+	// The suspicions alone keep this replay private. It then waits for a review, although it is no talk.
+	if isUnattended && session.SavesReplay && state.RequireTable(ctx, s.reader, beforeReviewsTable) == nil {
+		return false, err
+	}
 	return len(found) > 0 || ranPast || session.Talk == "" && !isUnattended, err
 }
 

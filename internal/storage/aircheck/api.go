@@ -113,7 +113,7 @@ func (a *Archive) selectRange(c *api.Call, q rangeQuery) (*selection, error) {
 }
 
 // selectComplete is like selectRange, but fails if this node lacks a recording. A download or an episode
-// would leave that media out without notice.
+// would leave that media out without notice. It also fails if the range may contain a refused talk.
 func (a *Archive) selectComplete(c *api.Call, q rangeQuery) (*selection, error) {
 	selected, err := a.selectRange(c, q)
 	if err != nil {
@@ -121,6 +121,9 @@ func (a *Archive) selectComplete(c *api.Call, q rangeQuery) (*selection, error) 
 	}
 	if !selected.isComplete() {
 		return nil, errUnavailable
+	}
+	if slices.ContainsFunc(selected.clips, func(c clip) bool { return c.source.isMarked }) {
+		return nil, catalog.ErrRefusedTalk
 	}
 	return selected, nil
 }

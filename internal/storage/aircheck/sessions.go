@@ -26,6 +26,7 @@ type source struct {
 	recording string // the session that names it
 	video     string // UUID; empty until the recording has one
 	isDropout bool   // it has the fallback that played while the session's source was disconnected
+	isMarked  bool   // see catalog.Video.MayContainRefusedTalk
 	// isOptional is set if the recording may not exist, because nothing has been committed about it.
 	isOptional bool
 }
@@ -71,7 +72,7 @@ func (a *Archive) editedParts(ctx context.Context, stream int64, p Period) ([]se
 		period := Period{Start: part.Start, End: part.End}
 		// A part that still has its session's own recording is already listed as that session.
 		if part.Recording != "" && part.Recording != part.Session && period.overlaps(p) {
-			src := source{recording: part.Recording, video: part.Video}
+			src := source{recording: part.Recording, video: part.Video, isMarked: part.MayContainRefusedTalk()}
 			edited = append(edited, session{Period: period, sources: []source{src}, placement: &part.Placement})
 		}
 	}
@@ -94,7 +95,7 @@ func (a *Archive) addSource(ctx context.Context, s *session, src source) error {
 	if catalog.IgnoreNotFound(err) != nil {
 		return err
 	}
-	src.video = v.UUID
+	src.video, src.isMarked = v.UUID, v.MayContainRefusedTalk
 	src.isOptional = status.State == catalog.RecordingUnknown || status.State == catalog.RecordingAwaited
 	s.sources = append(s.sources, src)
 	return nil

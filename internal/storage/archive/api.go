@@ -33,12 +33,15 @@ type Routes struct {
 
 type archiveQuery struct {
 	Videos string `json:"videos" rule:"required,line,min=1" doc:"Up to 500 IDs or UUIDs, separated by commas."`
+
+	IncludeMarked bool `json:"includeMarked" doc:"Include the videos that have mayContainRefusedTalk. By default videos.csv only lists them."`
 }
 
 type archivePlan struct {
 	Bytes   int64    `json:"bytes" doc:"The size of the ZIP file with the available videos."`
 	Videos  []int64  `json:"videos" doc:"The IDs of the available videos."`
 	Missing []string `json:"missing" doc:"The titles of those that no reachable node has in full."`
+	Marked  []string `json:"marked" doc:"The titles of those that may contain a refused talk, whether or not they are included."`
 }
 
 // Operations implements api.Routes.
@@ -87,7 +90,12 @@ func (r Routes) describe(c *api.Call, q *archiveQuery, _ *api.None) (archivePlan
 	if err != nil {
 		return archivePlan{}, err
 	}
-	return archivePlan{Bytes: zipSize(p.files), Videos: api.EmptyIfNil(p.included), Missing: api.EmptyIfNil(p.missing)}, nil
+	return archivePlan{
+		Bytes:   zipSize(p.files),
+		Videos:  api.EmptyIfNil(p.included),
+		Missing: api.EmptyIfNil(p.missing),
+		Marked:  api.EmptyIfNil(p.marked),
+	}, nil
 }
 
 func (r Routes) download(c *api.Call) error {
@@ -125,12 +133,20 @@ func (r Routes) downloadOne(c *api.Call) error {
 	if err != nil {
 		return err
 	}
-	c.Writer.Header().Set("Content-Disposition", filename.Attachment(c.Video.Name, extension(&c.Video)))
+	c.Writer.Header().Set("Content-Disposition", filename.Attachment(fileTitle(&c.Video), extension(&c.Video)))
 	if r.ServeMP4(c.Writer, c.Request, source) != nil {
 		c.Writer.Header().Del("Content-Disposition")
 		return unavailable(c.Video.Name)
 	}
 	return nil
+}
+
+// fileTitle returns the title after which a video's files are named. It carries the mark of a refused talk.
+func fileTitle(v *catalog.Video) string {
+	if v.MayContainRefusedTalk {
+		return catalog.NameWithSuffix(v.Name, " (may contain a refused talk)")
+	}
+	return v.Name
 }
 
 func unavailable(title string) error {

@@ -19,7 +19,9 @@ import (
 )
 
 // indexColumns is the header of videos.csv. Scripts may rely on the order, so add only at the end.
-var indexColumns = []string{"file", "title", "speakers", "room", "date_utc", "seconds", "privacy", "url", "description"}
+var indexColumns = []string{
+	"file", "title", "speakers", "room", "date_utc", "seconds", "privacy", "url", "description", "may_contain_refused_talk",
+}
 
 var privacyNames = map[catalog.Privacy]string{
 	catalog.Public:            "public",
@@ -40,6 +42,7 @@ type plan struct {
 	index    [][]string
 	included []int64  // video IDs
 	missing  []string // titles
+	marked   []string // titles
 }
 
 // plan lists the files of the ZIP file for the requested videos: each video, its captions and
@@ -51,7 +54,14 @@ func (r Routes) plan(c *api.Call, q *archiveQuery) (*plan, error) {
 	}
 	p := &plan{routes: r, call: c, title: displayname.Channel(videos[0].Channel, "Videos"), names: names{}, index: [][]string{indexColumns}}
 	for _, v := range videos {
-		if err := p.addVideo(v); err != nil {
+		add := p.addVideo
+		if v.MayContainRefusedTalk {
+			p.marked = append(p.marked, v.Name)
+			if !q.IncludeMarked {
+				add = p.leaveOut
+			}
+		}
+		if err := add(v); err != nil {
 			return nil, err
 		}
 	}
@@ -73,23 +83,46 @@ func (p *plan) addVideo(v *catalog.Video) error {
 		// The lookup also fails if the request was canceled. Only that is returned as an error.
 		return ctx.Err()
 	}
-	details, err := p.routes.Talks.Details(ctx, v)
+	details, err := p.details(v)
 	if err != nil {
 		return err
 	}
-	// A video that is not a conference talk has no details, so use its own description and date.
+	stem := p.names.add(fileTitle(v))
+	f.name, f.modified = stem+extension(v), details.Date
+	p.files = append(p.files, f)
+	p.included = append(p.included, v.ID)
+	p.addRow(f.name, v, details)
+	return p.addCaptions(v, stem, details.Date)
+}
+
+// leaveOut adds only a video's row of the index, without a file.
+func (p *plan) leaveOut(v *catalog.Video) error {
+	details, err := p.details(v)
+	if err == nil {
+		p.addRow("", v, details)
+	}
+	return err
+}
+
+// details returns those of a conference talk, or else the video's own description and date.
+func (p *plan) details(v *catalog.Video) (*talks.Details, error) {
+	details, err := p.routes.Talks.Details(p.call.Context(), v)
 	if details == nil {
 		details = &talks.Details{Abstract: v.Description, Date: v.Created}
 		if !v.Published.IsZero() {
 			details.Date = v.Published
 		}
 	}
-	stem := p.names.add(v.Name)
-	f.name, f.modified = stem+extension(v), details.Date
-	p.files = append(p.files, f)
-	p.included = append(p.included, v.ID)
+	return details, err
+}
+
+func (p *plan) addRow(file string, v *catalog.Video, details *talks.Details) {
+	marked := ""
+	if v.MayContainRefusedTalk {
+		marked = "yes"
+	}
 	p.index = append(p.index, []string{
-		spreadsheet.Text(f.name),
+		spreadsheet.Text(file),
 		spreadsheet.Text(v.Name),
 		spreadsheet.Text(details.Speakers),
 		spreadsheet.Text(details.Room),
@@ -98,8 +131,8 @@ func (p *plan) addVideo(v *catalog.Video) error {
 		privacyNames[v.Privacy],
 		p.call.Origin.String() + "/w/" + v.UUID,
 		spreadsheet.Text(details.Abstract),
+		marked,
 	})
-	return p.addCaptions(v, stem, details.Date)
 }
 
 // addCaptions names the files so that players find them beside the video.

@@ -162,9 +162,7 @@ func (c *Checker) sessionOf(ctx context.Context, o Origin) (catalog.Session, err
 
 // isWithheld reports whether a session's replay must be private (see Catalog.WithholdReplay).
 func (c *Checker) isWithheld(ctx context.Context, session string) (bool, error) {
-	return state.Get(ctx, state.TableReader(c.reader, "withheld_session"), func(q state.Querier) (bool, error) {
-		return state.Value[bool](ctx, q, "withheld session", `SELECT ? IN withheld_session`, session)
-	})
+	return state.Get(ctx, c.reader, func(q state.Querier) (bool, error) { return catalog.IsWithheld(ctx, q, session) })
 }
 
 // allowsReplay judges a live frame by what has become of its session's replay.

@@ -205,13 +205,15 @@ func (q *Queue) isReadable(ctx context.Context, v *catalog.Video) bool {
 	return err == nil
 }
 
-// check rejects a request to publish or replace videos that have no finished recording, or that are
-// not public without the user's confirmation. A removal is always allowed.
+// check rejects a request to publish or replace videos that have no finished recording, that may contain
+// a refused talk, or that are not public without the user's confirmation. A removal is always allowed.
 func (in *copiesRequest) check(videos []catalog.Video) error {
 	switch {
 	case in.Action == "remove":
 	case slices.ContainsFunc(videos, func(v catalog.Video) bool { return v.IsLive || len(v.Recordings) == 0 }):
 		return api.Invalid("videos", "must be finished replays or uploads")
+	case slices.ContainsFunc(videos, func(v catalog.Video) bool { return v.MayContainRefusedTalk }):
+		return catalog.ErrRefusedTalk
 	case !in.NonPublic && slices.ContainsFunc(videos, func(v catalog.Video) bool { return v.Privacy != catalog.Public }):
 		return api.Invalid("nonPublic", "must be true to publish a video that is not public")
 	}

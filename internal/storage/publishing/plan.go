@@ -37,6 +37,7 @@ type source struct {
 	mediaText string          // what media is a digest of, apart from the UUID
 	length    time.Duration   // of its recordings, without any trim
 	partial   bool            // a part of it is on an unreachable node
+	marked    bool            // see catalog.Video.MayContainRefusedTalk
 	excerpt   excerpt
 	event     event
 }
@@ -268,9 +269,10 @@ func (s *source) hasRemovedPartOf(t *transfer) bool {
 // privacy returns the video's last privacy, or 0 if a user has deleted it.
 func (it *item) privacy() catalog.Privacy { return cmp.Or(it.source.privacy, it.Kept) }
 
-// isRestricted reports whether the video's audience has narrowed since it was chosen.
+// isRestricted reports whether the video's audience has narrowed since it was chosen. A private video
+// can be chosen, but not one that may contain a refused talk.
 func (it *item) isRestricted() bool {
-	return cmp.Or(it.Chosen, catalog.Public).MorePublicThan(it.privacy())
+	return it.source.marked && !it.isUploaded() || cmp.Or(it.Chosen, catalog.Public).MorePublicThan(it.privacy())
 }
 
 func (it *item) isOutdated() bool { return it.Media != it.source.media || it.Extent.Short }

@@ -138,6 +138,7 @@ func (s *Store) destination(ctx context.Context, id string) (*destination, error
 //  11. The event, if the video is a conference talk.
 //  12. The duration of its recordings.
 //  13. Whether it is marked as partial.
+//  14. Whether it may contain a refused talk.
 const itemsQuery = `
 automatic (channel) AS (
 	SELECT c.id FROM publishing_destination d, json_each(d.value, '$.automatic') j
@@ -164,7 +165,8 @@ SELECT l.uuid, coalesce(c.value, '{}'), coalesce(v.name, ''), coalesce(v.privacy
 	coalesce((SELECT json_object('channel', id, 'name', display, 'date', coalesce(nullif(v.original, 0), v.published))
 		FROM channel WHERE id = v.channel_id AND v.id IN talk_videos), '{}'),
 	(SELECT coalesce(sum(duration), 0) FROM recording WHERE video_id = v.id),
-	coalesce(v.id IN partial_videos, 0)
+	coalesce(v.id IN partial_videos, 0),
+	coalesce(v.id IN marked_videos, 0)
 FROM listed l
 LEFT JOIN publishing_copy c ON c.destination = ?1 AND c.video = l.uuid
 LEFT JOIN video v ON v.uuid = l.uuid AND NOT v.is_live
@@ -194,7 +196,7 @@ func readItems(ctx context.Context, q state.Querier, d *destination, video strin
 		var value, shown, talk []byte
 		var details string
 		err := row.Scan(&it.uuid, &value, &local.name, &local.privacy, &local.automatic, &local.deleted, &local.movedTo,
-			&local.mediaText, &shown, &details, &talk, &local.length, &local.partial)
+			&local.mediaText, &shown, &details, &talk, &local.length, &local.partial, &local.marked)
 		if err != nil {
 			return nil, err
 		}
@@ -216,10 +218,12 @@ func readItems(ctx context.Context, q state.Querier, d *destination, video strin
 	deletions, deletionsErr := catalog.DeletionTables(ctx, q)
 	talks, talksErr := videosIn(ctx, q, "talk_replay")
 	partials, partialsErr := videosIn(ctx, q, partial.Table)
-	if err := cmp.Or(deletionsErr, talksErr, partialsErr); err != nil {
+	marked, markedErr := catalog.MarkedVideos(ctx, q)
+	if err := cmp.Or(deletionsErr, talksErr, partialsErr, markedErr); err != nil {
 		return nil, err
 	}
-	query := `WITH ` + deletions + `, talk_videos AS (` + talks + `), partial_videos AS (` + partials + `),` + itemsQuery
+	query := `WITH ` + deletions + `, talk_videos AS (` + talks + `), partial_videos AS (` + partials + `),
+		marked_videos AS (` + marked + `),` + itemsQuery
 	return state.List(ctx, q, "copies", scan, query, d.ID, video)
 }
 

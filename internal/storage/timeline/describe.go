@@ -73,6 +73,8 @@ func (v *view) describe(e *entry, estimates []slot) Part {
 		Audio:      !e.HasVideo,
 		Locked:     e.locked,
 		Unrecorded: v.unrecordedIn(e, e.period(), estimates),
+
+		MayContainRefusedTalk: e.MayContainRefusedTalk(),
 	}
 	if e.locked == lockedMoved {
 		p.Title = "" // the user may not be allowed to see it
@@ -92,7 +94,8 @@ func (v *view) describe(e *entry, estimates []slot) Part {
 	hasOtherTalks := slices.ContainsFunc(estimates, func(s slot) bool { return s.talk != e.Talk && s.overlap(e.period()) > trim.MinGap })
 	// v.refused lists the breaks, and the talks that must not be recorded.
 	isRecordableTalk := e.Talk != "" && !slices.Contains(v.refused, e.Talk)
-	p.Publishable = e.Privacy == catalog.Private && isRecordableTalk && len(p.Unrecorded) == 0 && !hasOtherTalks
+	isSuspect := len(p.Unrecorded) > 0 || p.MayContainRefusedTalk
+	p.Publishable = e.Privacy == catalog.Private && isRecordableTalk && !isSuspect && !hasOtherTalks
 	return p
 }
 

@@ -8,6 +8,7 @@ import (
 	"testing"
 	"time"
 
+	"shoal/cluster/state"
 	"shoal/internal/catalog"
 	"shoal/internal/event/talks"
 	"shoal/internal/media/captions"
@@ -35,7 +36,10 @@ func TestUnrecordedTalkThatNobodyStarted(t *testing.T) {
 		t.Errorf("got %+v, want only the first part publishable", parts)
 	}
 	r.apply(parseSlots("9:10-9:21 secret, 9:21-9:30 two"))
-	parts = r.expect("9:00-9:10 one, 9:10-9:21 secret !, 9:21-9:30 two")
+	parts = r.expect("9:00-9:10 one, 9:10-9:21 secret !, 9:21-9:30 two !")
+	if !parts[2].MayContainRefusedTalk || parts[2].Publishable {
+		t.Errorf("got %+v, want the refused talk's neighbor marked", parts[2])
+	}
 	r.setPrivacy(parts[2].Video, catalog.Public)
 
 	wider := parseSlots("9:20-9:30 two")
@@ -43,6 +47,75 @@ func TestUnrecordedTalkThatNobodyStarted(t *testing.T) {
 	r.expectRefusal(wider, errUnrecorded)
 	r.apply(parseSlots("9:10-9:30 two"))
 	r.expect("9:00-9:10 one, 9:10-9:30 two !")
+}
+
+// expectSuspicions checks the edges of the suspicions that mark each part.
+func (r *room) expectSuspicions(want ...string) {
+	r.Helper()
+	var got []string
+	for _, p := range r.timeline().Parts {
+		recording := r.video(p.Video).Recordings[0].Session
+		all, err := state.Get(r.Context(), r.db, func(q state.Querier) ([]talks.StoredSuspicion, error) {
+			return talks.Suspicions(r.Context(), q, recording)
+		})
+		assert.NoError(r, err)
+		edges := ""
+		for _, s := range all {
+			if s.Marks {
+				edges += string(s.Edge)
+			}
+		}
+		got = append(got, edges)
+	}
+	if !slices.Equal(got, want) {
+		r.Errorf("got the suspicions %q, want %q", got, want)
+	}
+}
+
+func TestMarkFollowsTheMedia(t *testing.T) {
+	t.Parallel()
+	r := newRoom(t, true)
+	r.plan("9:00-9:10 one, 9:10-9:20 two, 9:20-9:30 secret")
+	r.broadcast("9:00-9:10 one, 9:10-9:25 two")
+	screen := func() { assert.NoError(t, r.talks.Screen(t.Context(), r.stream.ID, r.db.Now())) }
+	screen()
+	parts := r.expect("9:00-9:10 one +, 9:10-9:25 two !")
+	r.expectSuspicions("", "end")
+
+	// A public video cannot gain suspect media and stay public.
+	wider := parseSlots("9:00-9:11 one")
+	wider[0].KeepPrivacy = true
+	r.expectRefusal(wider, errUnrecorded)
+	r.apply(parseSlots("9:00-9:09 one, 9:09-9:25 two"))
+	r.expect("9:00-9:09 one +, 9:09-9:25 two !")
+	r.expectSuspicions("", "end")
+
+	// A review outlasts the edits that keep its trim.
+	assert.NoError(t, r.trim(parts[1].Video, 0, 11*time.Minute))
+	r.setPrivacy(parts[1].Video, catalog.Public)
+	r.apply(parseSlots("9:00-9:10 one, 9:10-9:25 two"))
+	screen()
+	r.expect("9:00-9:10 one +, 9:10-9:25 two +")
+
+	// What the reviewer has cut away is marked again.
+	r.apply(parseSlots("9:10-9:20 two"))
+	screen()
+	r.expect("9:00-9:10 one +, 9:10-9:20 two +, 9:20-9:25 !")
+	r.apply(parseSlots("9:10-9:25 two"))
+	r.expect("9:00-9:10 one +, 9:10-9:25 two !")
+	r.expectSuspicions("", "end")
+}
+
+func TestOnlyNeighborsOfRefusedPartStayMarked(t *testing.T) {
+	t.Parallel()
+	r := newRoom(t, true)
+	r.plan("9:00-9:10 one, 9:10-9:20 two, 9:20-9:30 secret, 9:30-9:40 three")
+	r.broadcast("9:00-9:40")
+	assert.NoError(t, r.talks.Screen(t.Context(), r.stream.ID, r.db.Now()))
+	r.expectSuspicions("anywhere")
+	r.apply(r.timeline().Proposal.Parts)
+	assert.NoError(t, r.talks.Screen(t.Context(), r.stream.ID, r.db.Now()))
+	r.expectSuspicions("", "end", "anywhere", "start")
 }
 
 func TestLaterRefusalWithdrawsPart(t *testing.T) {

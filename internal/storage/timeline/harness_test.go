@@ -92,6 +92,8 @@ func register(reg *state.Registry) {
 	trim.Register(reg)
 	trim.RegisterCuts(reg)
 	trim.RegisterRecuts(reg)
+	talks.RegisterReviews(reg)
+	talks.RegisterScreening(reg)
 	replaylanguages.Register(reg)
 	reg.Add(catalogtest.SQLCommand{})
 }
@@ -401,8 +403,9 @@ func (r *room) expect(want string) []Part {
 	return parts
 }
 
+// setPrivacy also confirms the publication of a marked video.
 func (r *room) setPrivacy(video string, privacy catalog.Privacy) {
-	_, err := r.catalog.UpdateVideo(r.Context(), video, catalog.VideoChange{Privacy: &privacy})
+	_, err := r.catalog.UpdateVideo(r.Context(), video, catalog.VideoChange{Privacy: &privacy, Reviewed: true})
 	assert.NoError(r, err)
 }
 

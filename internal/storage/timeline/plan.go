@@ -105,7 +105,7 @@ func (s *Service) plan(ctx context.Context, stream *catalog.Video, mayManage Acc
 	}
 	p.assignVideos()
 	for i := range p.recut.Targets {
-		if err := p.label(i, drafts, guess.slots); err != nil {
+		if err := p.label(i, guess.slots); err != nil {
 			return nil, Preview{}, err
 		}
 	}
@@ -203,7 +203,7 @@ func (p *planner) assignVideos() {
 }
 
 // label decides on a target's texts, and on what limits its audience.
-func (p *planner) label(index int, all []draft, estimates []slot) error {
+func (p *planner) label(index int, estimates []slot) error {
 	t, d := &p.recut.Targets[index], p.drafts[index]
 	isNew := t.Keeps == trim.NewVideo // otherwise Keeps is the index of the source whose video t keeps
 	talkChanges := isNew || p.entries[t.Keeps].Talk != t.Talk
@@ -218,32 +218,42 @@ func (p *planner) label(index int, all []draft, estimates []slot) error {
 	// If the cut after an unrecorded talk lies inside a source, that talk's captions may trail into t.
 	t.FollowsUnrecorded = index > 0 && p.isRefusal(p.recut.Targets[index-1].Talk) && t.Pieces[0].From > 0
 
-	gainsUnrecorded := p.collectUnrecorded(t, d, all, estimates)
+	becomesRefused := t.Refused && talkChanges
+	gainsUnrecorded := p.collectUnrecorded(index, estimates, becomesRefused)
+	mustBePrivate := becomesRefused || len(t.Unrecorded) > 0
 
 	// A video becomes private if it gains media that a trim hid (Untrims), or that fewer people could
 	// see. The owner can prevent that with KeepPrivacy, but not for a talk that must not be recorded.
 	t.KeepAudience = d.KeepPrivacy && !isNew
-	becomesRefused := t.Refused && talkChanges
-	if t.KeepAudience && (gainsUnrecorded || becomesRefused) && p.entries[t.Keeps].Privacy != catalog.Private {
+	if t.KeepAudience && (gainsUnrecorded || mustBePrivate) && p.entries[t.Keeps].Privacy != catalog.Private {
 		return errUnrecorded
 	}
-	t.Private = becomesRefused || (t.Untrims(p.recut.Sources) && !t.KeepAudience)
+	t.Private = mustBePrivate || (t.Untrims(p.recut.Sources) && !t.KeepAudience)
 	return nil
 }
 
-// collectUnrecorded sets t.Unrecorded to the talks marked Do not record that the target may contain.
-// It reports whether the target gains such a talk from another source than the one whose video it
-// keeps. d is the target's draft.
-func (p *planner) collectUnrecorded(t *trim.Target, d *draft, all []draft, estimates []slot) (gainsUnrecorded bool) {
-	for _, piece := range t.Pieces {
+// collectUnrecorded sets a target's Unrecorded to the talks marked Do not record that it may contain. It
+// reports whether the target gains such a talk from another source than the one whose video it keeps.
+func (p *planner) collectUnrecorded(index int, estimates []slot, becomesRefused bool) (gainsUnrecorded bool) {
+	t, d := &p.recut.Targets[index], p.drafts[index]
+	if becomesRefused && p.isRefusal(t.Talk) {
+		t.Unrecorded = append(t.Unrecorded, t.Talk)
+	}
+	// A person who gives an unrecorded talk its own part thereby says that the other listed parts do
+	// not contain it. That clears neither that part's neighbors nor a rest, which they have not looked at.
+	isElsewhere := func(talk string) bool {
+		own := slices.IndexFunc(p.drafts, func(d *draft) bool { return !d.isRest && d.Talk == talk })
+		return talk != "" && !d.isRest && own >= 0 && (own < index-1 || own > index+1)
+	}
+	for i, piece := range t.Pieces {
 		e := p.entries[piece.Source]
 		found := p.unrecordedIn(e, Period{Start: e.source.StartAt(piece.Start), End: e.source.EndAt(piece.End)}, estimates)
+		if t.UntrimsPiece(p.recut.Sources, i) { // a review covers only what its trim shows
+			found = append(found, e.Reviewed...)
+		}
 		if piece.Source != t.Keeps && len(found) > 0 {
 			gainsUnrecorded = true
 		}
-		// A person who gives an unrecorded talk its own part thereby says that the other listed
-		// parts do not contain it. That does not clear a rest, which they have not looked at.
-		isElsewhere := func(talk string) bool { return !d.isRest && isWanted(all, talk) }
 		t.Unrecorded = append(t.Unrecorded, slices.DeleteFunc(found, isElsewhere)...)
 	}
 	slices.Sort(t.Unrecorded)
@@ -314,9 +324,6 @@ func (p *planner) previewTarget(ctx context.Context, t *trim.Target) (PlannedPar
 		Changed:    true,
 		Untrims:    t.Untrims(p.recut.Sources),
 		Unrecorded: append([]string{}, t.Unrecorded...),
-	}
-	if p.isRefusal(t.Talk) && !slices.Contains(part.Unrecorded, t.Talk) {
-		part.Unrecorded = append(part.Unrecorded, t.Talk)
 	}
 	if t.Keeps == trim.NewVideo {
 		part.Title = *t.Name

@@ -193,17 +193,21 @@ func (v *view) wasStarted(talk string) bool {
 // unrecordedIn lists the unrecorded talks that the period p of a part may contain. estimates has the
 // talks' estimated times.
 func (v *view) unrecordedIn(e *entry, p Period, estimates []slot) []string {
-	// Start with the talks that are stored with the part. One that has left the program still
-	// counts, but one that is no longer marked Do not record does not.
-	found := slices.DeleteFunc(append([]string{}, e.Unrecorded...), func(talk string) bool {
-		return v.indexOf(talk) >= 0 && !v.isRefusal(talk)
-	})
+	found := []string{}
 	if v.isRefusal(e.Talk) {
 		found = append(found, e.Talk)
 	}
 	for _, s := range estimates {
 		if v.isRefusal(s.talk) && s.overlap(p) > trim.MinGap {
 			found = append(found, s.talk)
+		}
+	}
+	found = slices.DeleteFunc(found, func(talk string) bool { return slices.Contains(e.Reviewed, talk) })
+	// A stored talk that has left the program still counts, but one that is no longer marked Do not
+	// record does not.
+	for _, talk := range e.Unrecorded {
+		if v.indexOf(talk) < 0 || v.isRefusal(talk) {
+			found = append(found, talk)
 		}
 	}
 	slices.Sort(found)

@@ -54,6 +54,8 @@ type Part struct {
 	// Unrecorded lists talks, not breaks.
 	Unrecorded  []string `json:"unrecorded" doc:"IDs of the Do not record talks that the part may contain. An empty ID is a talk that Shoal cannot name."`
 	Publishable bool     `json:"publishable" doc:"It is a private replay of a talk that may be recorded. Unrecorded is empty, and the proposal finds no other talk in it."`
+
+	MayContainRefusedTalk bool `json:"mayContainRefusedTalk,omitempty" doc:"As for a video."`
 }
 
 // Talk is an entry of the program.

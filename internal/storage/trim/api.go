@@ -8,7 +8,9 @@ import (
 	"reflect"
 	"time"
 
+	"shoal/cluster/state"
 	"shoal/internal/api"
+	"shoal/internal/catalog"
 	"shoal/internal/media"
 	"shoal/internal/storage/blob"
 	"shoal/internal/storage/recording"
@@ -37,6 +39,7 @@ type trimReply struct {
 	Ends              []int64 `json:"ends" doc:"The possible values of end."`
 	HasVideo          bool    `json:"hasVideo"`
 	UploadedThumbnail bool    `json:"uploadedThumbnail"`
+	Reviewed          bool    `json:"reviewed,omitempty" doc:"The video was checked for a refused talk. Showing more on that talk's side makes it private until the next review."`
 }
 
 // Operations implements api.Routes.
@@ -142,6 +145,12 @@ func (t Routes) get(c *api.Call, _, _ *api.None) (reply trimReply, err error) {
 		}
 	}
 	reply.Ends = append(reply.Ends, reply.Duration)
+	reply.Reviewed, err = state.Get(c.Context(), t.Editor.reader, func(q state.Querier) (bool, error) {
+		return catalog.IsReviewed(c.Context(), q, c.Video.Recordings[0].Session)
+	})
+	if err != nil {
+		return reply, err
+	}
 	current, err := t.Editor.Store.Get(c.Context(), c.Video.Recordings[0].Session)
 	reply.Start = current.Start.Milliseconds()
 	if current.End > 0 {
@@ -161,12 +170,30 @@ func (t Routes) put(c *api.Call, _ *api.None, body *trimChange) (trimReply, erro
 		End:           time.Duration(body.End) * time.Millisecond,
 		KeepThumbnail: body.KeepThumbnail,
 	}
-	if err := t.Editor.Set(c.Context(), &c.Video, rec, request); errors.Is(err, ErrEmpty) {
-		return trimReply{}, api.Invalid("start", "must be followed by a keyframe and a whole segment before the end")
-	} else if err != nil {
-		return trimReply{}, err
+	if err := t.Editor.Set(c.Context(), &c.Video, rec, request); err != nil {
+		return trimReply{}, invalidIfEmpty(err)
 	}
 	return t.get(c, nil, nil)
+}
+
+// Plan returns the Change that trims the call's video, without applying it.
+func (t Routes) Plan(c *api.Call, request Request) (*Change, error) {
+	if t.Replicas.Truncated(c.Video.Recordings[0].Session) {
+		return nil, recordingUnavailable()
+	}
+	rec, err := t.open(c)
+	if err != nil {
+		return nil, err
+	}
+	change, err := t.Editor.plan(c.Context(), &c.Video, rec, request)
+	return &change, invalidIfEmpty(err)
+}
+
+func invalidIfEmpty(err error) error {
+	if errors.Is(err, ErrEmpty) {
+		return api.Invalid("start", "must be followed by a keyframe and a whole segment before the end")
+	}
+	return err
 }
 
 // original serves the untrimmed recording as an MP4 file.

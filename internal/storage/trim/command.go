@@ -62,15 +62,42 @@ type setTrim struct {
 
 func (setTrim) Kind() string { return "trim.set/1" }
 
+// Apply stores the trim. If the video then shows what a reviewer has cut away, it waits for a review again.
 func (c setTrim) Apply(tx *state.Tx) (any, error) {
 	if err := tx.RequireTable("trim"); err != nil {
 		return nil, err
 	}
+	var old setTrim
+	err := tx.QueryRow(`SELECT start_at, end_at FROM trim WHERE session = ?`, c.Session).Scan(&old.Start, &old.End)
+	if err := state.RowError(err, "trim", nil); err != nil {
+		return nil, err
+	}
+	if err := c.store(tx); err != nil {
+		return nil, err
+	}
+	return nil, catalog.ReopenReviewTx(tx, c.Session, c.Start < old.Start, endsEarlier(old.End, c.End))
+}
+
+// endsEarlier compares the ends of two trims. An end of 0 is that of the recording.
+func endsEarlier(end, other time.Duration) bool { return end > 0 && (other == 0 || end < other) }
+
+// Change is a planned trim that another package's Raft command applies.
+type Change struct{ setTrim }
+
+// HidesMoreThan reports whether the change hides anything that a trim from start to end shows.
+func (c Change) HidesMoreThan(start, end time.Duration) bool {
+	return c.Start > start || endsEarlier(c.End, end)
+}
+
+func (c setTrim) store(tx *state.Tx) error {
+	if err := tx.RequireTable("trim"); err != nil {
+		return err
+	}
 	var video int64
 	if err := tx.QueryRow(`SELECT video_id FROM recording WHERE session = ?`, c.Session).Scan(&video); errors.Is(err, sql.ErrNoRows) {
-		return nil, catalog.ErrNotFound
+		return catalog.ErrNotFound
 	} else if err != nil {
-		return nil, err
+		return err
 	}
 	now := tx.Now().UnixMilli()
 	var err error
@@ -101,5 +128,5 @@ func (c setTrim) Apply(tx *state.Tx) (any, error) {
 	// without revoking any token.
 	exec(`UPDATE broadcast_end SET access = -1 WHERE video_id = (SELECT s.video_id FROM session s WHERE s.uuid = ?
 		AND NOT EXISTS (SELECT 1 FROM session later WHERE later.video_id = s.video_id AND later.id > s.id))`, c.Session)
-	return nil, err
+	return err
 }

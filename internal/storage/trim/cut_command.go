@@ -123,8 +123,7 @@ func (r *movedReplay) applyCaptionsAndTrim(tx *state.Tx) error {
 			return err
 		}
 	}
-	_, err := r.Trim.Apply(tx)
-	return err
+	return r.Trim.store(tx)
 }
 
 // cutVersion returns a digest that changes with the recordings, trims and captions of two replays.

@@ -51,26 +51,38 @@ type Request struct {
 // ErrEmpty if nothing would remain, catalog.ErrNotFound if the video was deleted, and
 // state.ErrNotYet until all nodes support trimming.
 func (e *Editor) Set(ctx context.Context, v *catalog.Video, rec *recording.Recording, request Request) error {
+	change, err := e.plan(ctx, v, rec, request)
+	if err != nil {
+		return err
+	}
+	if _, err := e.proposer.Propose(ctx, change.setTrim); err != nil {
+		return err
+	}
+	e.Thumbnails.Want(v.UUID)
+	return nil
+}
+
+func (e *Editor) plan(ctx context.Context, v *catalog.Video, rec *recording.Recording, request Request) (Change, error) {
 	session := v.Recordings[0].Session
 	current, err := e.Get(ctx, session)
 	if err != nil {
-		return err
+		return Change{}, err
 	}
 	if rec, err = current.original(rec.Whole()); err != nil {
-		return err
+		return Change{}, err
 	}
 	points, recordingLength, err := rec.CutPoints()
 	if err != nil {
-		return fmt.Errorf("read cut points: %w", err)
+		return Change{}, fmt.Errorf("read cut points: %w", err)
 	}
 	next, err := snapToCutPoints(points, recordingLength, request.Start, request.End)
 	if err != nil {
-		return err
+		return Change{}, err
 	}
 	next.Section.Format = current.Section.Format
 	view, err := current.view(rec.Whole(), next.Section)
 	if err != nil {
-		return err
+		return Change{}, err
 	}
 	cmd := setTrim{
 		Session: session, Section: storedSection{next.Section, current.Gaps, current.Origin}.encode(), Start: next.Start, End: next.End,
@@ -80,19 +92,14 @@ func (e *Editor) Set(ctx context.Context, v *catalog.Video, rec *recording.Recor
 	// Shifting its chapters, and not the current ones, brings back those that an earlier trim removed.
 	cmd.BaseDescription, cmd.BaseStart = current.baseDescription(v, recordingLength)
 	cmd.NewDescription = shiftChapters(cmd.BaseDescription, cmd.BaseStart-next.Start, cmd.Duration, recordingLength)
-	endsEarlier := next.End > 0 && (current.End == 0 || next.End < current.End) // an End of 0 is untrimmed
-	removesMedia := next.Start > current.Start || endsEarlier
+	removesMedia := Change{cmd}.HidesMoreThan(current.Start, current.End)
 	if removesMedia && v.Recordings[0].HasVideo {
 		cmd.DropThumbnails, err = e.applyThumbnailChoice(ctx, v, request.KeepThumbnail)
 		if err != nil {
-			return err
+			return Change{}, err
 		}
 	}
-	if _, err := e.proposer.Propose(ctx, cmd); err != nil {
-		return err
-	}
-	e.Thumbnails.Want(v.UUID)
-	return nil
+	return Change{cmd}, nil
 }
 
 // applyThumbnailChoice carries out Request.KeepThumbnail for a video that loses media, and returns

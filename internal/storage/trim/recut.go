@@ -93,18 +93,23 @@ func (t *Target) keptTrim(sources []*Source) (start, end bool) {
 
 // Untrims reports whether the target shows media that a trim hides.
 func (t *Target) Untrims(sources []*Source) bool {
-	keepsStart, keepsEnd := t.keptTrim(sources)
-	for i, p := range t.Pieces {
-		section := sources[p.Source].Trim.Section
-		// The piece reaches into what its source's trim hides, and the target does not keep that
-		// trim.
-		showsStart := p.From < section.From.Number && !(i == 0 && keepsStart)
-		showsEnd := section.To.Number != 0 && section.To.Number < p.To && !(i == len(t.Pieces)-1 && keepsEnd)
-		if showsStart || showsEnd {
+	for i := range t.Pieces {
+		if t.UntrimsPiece(sources, i) {
 			return true
 		}
 	}
 	return false
+}
+
+// UntrimsPiece reports whether piece i reaches into what its source's trim hides, and the target does
+// not keep that trim.
+func (t *Target) UntrimsPiece(sources []*Source, i int) bool {
+	keepsStart, keepsEnd := t.keptTrim(sources)
+	p := t.Pieces[i]
+	section := sources[p.Source].Trim.Section
+	showsStart := p.From < section.From.Number && !(i == 0 && keepsStart)
+	showsEnd := section.To.Number != 0 && section.To.Number < p.To && !(i == len(t.Pieces)-1 && keepsEnd)
+	return showsStart || showsEnd
 }
 
 // placement returns the target's place on the timeline.

@@ -110,6 +110,8 @@ type recutting struct {
 	tx      *state.Tx
 	videos  []*catalog.Video // of the sources; nil if one is gone
 	viewers []catalog.Viewers
+
+	suspected []suspected // of the sources; set by replace
 }
 
 func (c recut) read(tx *state.Tx) (*recutting, error) {

@@ -14,7 +14,11 @@ import (
 // with others (the targets). A target either keeps one source's video or gets a new one.
 
 // replace carries the edit out. New videos come first, because they copy the sources' rows.
-func (a *recutting) replace(allPrivate bool) error {
+func (a *recutting) replace(allPrivate bool) (err error) {
+	a.suspected, err = a.readSuspected()
+	if err != nil {
+		return err
+	}
 	// The first pass handles the targets that get a new video, and the second those that keep one.
 	for _, keeps := range []bool{false, true} {
 		for i := range a.Targets {
@@ -22,7 +26,7 @@ func (a *recutting) replace(allPrivate bool) error {
 			if (a.kept(t) != nil) != keeps {
 				continue
 			}
-			if err := a.applyTarget(t, allPrivate); err != nil {
+			if err := a.applyTarget(i, allPrivate); err != nil {
 				return err
 			}
 		}
@@ -50,7 +54,8 @@ func (a *recutting) remaining(sources []int) []int {
 
 // applyTarget gives a target its video, recording, texts, audience and place on the timeline. It
 // does nothing if all of the target's sources are gone.
-func (a *recutting) applyTarget(t *recutTarget, private bool) error {
+func (a *recutting) applyTarget(index int, private bool) error {
+	t := &a.Targets[index]
 	from := a.remaining(t.From)
 	if len(from) == 0 {
 		return nil
@@ -86,6 +91,9 @@ func (a *recutting) applyTarget(t *recutTarget, private bool) error {
 		}
 	}
 	if err := catalog.ReviseReplayTx(a.tx, video.UUID, revision); err != nil {
+		return err
+	}
+	if err := a.applySuspicions(index, session, private); err != nil {
 		return err
 	}
 	// Nodes may still have the end of the broadcast in memory, including media that is now private.

@@ -7,6 +7,7 @@ import (
 
 	"shoal/cluster/state"
 	"shoal/internal/catalog"
+	"shoal/internal/event/talks"
 	"shoal/internal/storage/recording"
 )
 
@@ -76,6 +77,9 @@ func (c splitReplay) Apply(tx *state.Tx) (any, error) {
 		return nil, err
 	}
 	for _, p := range c.Parts {
+		if err := talks.ShareSuspicionsTx(tx, c.Trim.Session, p.Session); err != nil {
+			return nil, err
+		}
 		if p.Section == "" {
 			continue
 		}
@@ -91,11 +95,11 @@ func (c splitReplay) Apply(tx *state.Tx) (any, error) {
 			Session: p.Session, Section: p.Section, Duration: p.Duration,
 			OldDescription: c.Trim.OldDescription, NewDescription: p.Description, BaseDescription: p.Description,
 		}
-		if _, err := trim.Apply(tx); err != nil {
+		if err := trim.store(tx); err != nil {
 			return nil, err
 		}
 	}
-	return c.Trim.Apply(tx)
+	return nil, c.Trim.store(tx)
 }
 
 // splitReplayV2 is like splitReplay, but the original recording keeps its size. Its files still
@@ -134,7 +138,7 @@ func (c splitReplayV3) Apply(tx *state.Tx) (any, error) {
 		return nil, err
 	}
 	for _, trim := range c.PartTrims {
-		if _, err := trim.Apply(tx); err != nil {
+		if err := trim.store(tx); err != nil {
 			return nil, err
 		}
 	}

@@ -24,6 +24,7 @@ type Offline struct {
 
 	Creates     bool // the target does not exist before the command
 	Unguarded   bool // cannot widen an audience, so a change to its user or stream does not refuse it
+	MayWiden    bool // may publish a video that the cluster knows, because it detects every conflict itself
 	Automatic   bool // is also proposed without a user
 	AnyCluster  bool // is queued on any node, not only on a board
 	Since040    bool // is also queued while the cluster has nodes that run Shoal 0.4.0
