@@ -47,6 +47,8 @@ func TestStatusSaysWhatIsRecorded(t *testing.T) {
 			{"id": "three", "title": "Talk three", "start": "1990-05-17T11:00:00Z", "end": "1990-05-17T11:45:00Z"}]}`, nil)
 		r.say("doors", 8)
 		r.expectStatus("live good pause= tick=true")
+		r.source.sendMuted(40 * time.Second)
+		r.expectStatus("live warning pause= tick=true audio_silent") // nobody has used the program yet
 		r.press("secret")
 		r.say("secret", 350)
 		r.expectStatus("live good pause=refusal tick=false")
@@ -55,6 +57,10 @@ func TestStatusSaysWhatIsRecorded(t *testing.T) {
 		r.press("three")
 		r.say("three", 10)
 		r.expectStatus("live good pause= tick=true")
+		r.press("")
+		r.source.sendMuted(40 * time.Second)
+		r.expectStatus("live good pause= tick=true")
+		r.press("three")
 
 		r.call("PUT", "/api/v1/shoal/lives/"+r.uuid+"/break", `{"message": "Lunch"}`, nil)
 		r.source.sendMuted(40 * time.Second)

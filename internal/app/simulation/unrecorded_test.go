@@ -90,6 +90,32 @@ func TestTakeoverInheritsUnrecordedTalk(t *testing.T) {
 	})
 }
 
+// TestTakeoverWithoutProgramRecords loses an ingest node that has flagged its frames for no reason, as
+// 0.7.0 does when a lookup fails.
+func TestTakeoverWithoutProgramRecords(t *testing.T) {
+	simulate(t, func(t *testing.T) {
+		s := &scenario{cluster: newCluster(t, "a", "b", "c")}
+		id, venue := s.stream.LiveID(), s.nodes[2]
+		s.connect(venue)
+		time.Sleep(10 * time.Second)
+		venue.process.library.SuspendRecording(id)
+		time.Sleep(5 * time.Second)
+		shadow := s.nodes[0]
+		if _, ok := shadow.process.lives.Hub.Stream(id); !ok {
+			shadow = s.nodes[1]
+		}
+		venue.kill()
+		time.Sleep(2 * time.Second)
+		s.connect(shadow)
+		time.Sleep(5 * time.Second)
+		before, _ := shadow.process.lives.Get(id)
+		time.Sleep(5 * time.Second)
+		if after, _ := shadow.process.lives.Get(id); after.Recording.Err != nil || after.Recording.Duration <= before.Recording.Duration {
+			t.Errorf("the recording has gone from %+v to %+v", before.Recording, after.Recording)
+		}
+	})
+}
+
 // TestUnstoredPressStopsRecording starts an unrecorded talk whose mark can be neither committed nor
 // queued.
 func TestUnstoredPressStopsRecording(t *testing.T) {

@@ -51,7 +51,7 @@ export function statusOf(s: Studio, page: PageState): Status {
   if (!page.reachable) return { tone: "error", key: "room.status.unreachable" };
   if (s.state === "replay") return { tone: "idle", key: "next.over" };
   if (!s.status) return { tone: "idle", key: `state.${s.state}` };
-  const { phase, level, problem, recordingPause } = s.status;
+  const { phase, problem, recordingPause } = s.status;
   const tone = toneOf(s.status);
   const status = (key: Key): Status => ({ tone, key, ...(problem && { problem }) });
   switch (phase) {
