@@ -56,6 +56,7 @@ func TestGuestsOfRoomThatEndsEarly(t *testing.T) {
 		r.source = r.connect(r.key, true)
 		r.say("last talk", 6)
 		r.end()
+		r.publishWaiting()
 		r.expectText(upcoming, false, "scheduledAt")
 		r.expectText("/api/v1/users/me/videos", true, "endedAt")
 		r.expectText("/api/v1/shoal/collections", true, `"kind":"event"`, "Talk three")

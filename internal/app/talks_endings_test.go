@@ -51,6 +51,7 @@ func TestTalkAfterEnd(t *testing.T) {
 		r.press("")
 		r.say("later", 10)
 		r.end()
+		r.publishWaiting()
 		r.expect("private[doors] Talk one[one] Talk one[one] private[lunch] Talk two[two] private[coffee] private[party] private[later]")
 	})
 }

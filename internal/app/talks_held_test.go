@@ -47,6 +47,7 @@ func TestHeldTalkAfterRestart(t *testing.T) {
 				r.press("three")
 				r.say("three", 15)
 				r.end()
+				r.publishWaiting()
 				r.expect(tt.replays)
 				if left, _ := filepath.Glob(filepath.Join(r.cfg.Data, "unrecorded-talk.*")); left != nil {
 					t.Errorf("%v is left", left)

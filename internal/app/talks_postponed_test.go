@@ -74,7 +74,7 @@ func TestHeldTalkStaysUnrecorded(t *testing.T) {
 		r.say("three", 14)
 		r.end()
 		r.releaseHeld()
-		r.expect("private[doors] private[doors one secret] Talk three[three]")
+		r.expect("private[doors] private[doors one secret] private[three]")
 	})
 }
 

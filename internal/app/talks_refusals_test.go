@@ -35,6 +35,7 @@ func TestTalkInDoubtIsNotPublished(t *testing.T) {
 		r.press("two")
 		r.say("two", 10)
 		r.end()
+		r.publishWaiting() // the talks on both sides
 		var public []string
 		for _, v := range r.replays() {
 			if !v.Private {

@@ -161,6 +161,8 @@ func TestTalks(t *testing.T) {
 		r.say("three", 14)
 		r.expectRewind("three")
 		r.end()
+		r.expect("private[doors] Talk one[doors one two] private[two] private[three]")
+		r.publishWaiting()
 		all := r.expect("private[doors] Talk one[doors one two] Talk two[two] Talk three[three]")
 		one, two := all[1], all[2]
 		frames := func() int { return strings.Count(r.original(all[0])+r.original(one)+r.original(two), "<<") }
@@ -260,6 +262,7 @@ func TestUnrecordedTalkSurvivesFaults(t *testing.T) {
 		r.end()
 		r.press("")
 		r.expectRewind()
+		r.publishWaiting()
 		// The first segment after a restart cannot start a recording, so it is kept privately.
 		last := r.expect("private[doors] Talk one[doors one] private[three] Talk three[three]")[3]
 		r.call("PUT", "/api/v1/shoal/videos/"+last.UUID+"/trim", `{"start": 2000}`, nil)
@@ -296,6 +299,7 @@ func TestTalkStartsWithoutEncoder(t *testing.T) {
 		r.say("three", 14)
 		r.expectRewind("three")
 		r.end()
+		r.publishWaiting()
 		r.expect("private[doors] Talk one[doors one] private[three] Talk three[three]")
 	})
 }

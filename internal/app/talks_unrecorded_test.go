@@ -52,6 +52,7 @@ func TestUnrecordedTalkIsNotWritten(t *testing.T) {
 		r.say("three", 14)
 		r.expectNotOnDisk("<<secret>>")
 		r.end()
+		r.publishWaiting()
 		r.expect("private[doors] Talk one[doors one] Talk three[three]")
 
 		var sessions struct{ Data []struct{ Error *int } }

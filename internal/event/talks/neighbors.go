@@ -83,9 +83,9 @@ type eventDay struct {
 	next     int // the position from which talks have yet to come
 	// began is when the day or the last talk began, and planned is that time in the plan.
 	began, planned time.Time
-	// lag is how many talks the stage may have been ahead of the last press. A crew that forgets a
-	// press and continues with Next talk stays behind for the rest of the day.
-	lag int
+	// A crew that forgets or repeats a press, and continues with Next talk, gives the rest of the day the
+	// wrong titles. lag is how many talks the last press may be behind the stage, and lead how many ahead.
+	lag, lead int
 }
 
 // newDay places the start of a day in the plan by the clock. If the plan has nothing for that day, the
@@ -117,6 +117,7 @@ func (d *eventDay) judge(i int) (all []Suspicion) {
 		f.addPressNeighbors(i, -1, AtStart)
 		f.addPressNeighbors(i, +1, AtEnd)
 		f.addAhead(i, take.end)
+		f.addBehind(take.end)
 		all = append(all, f.all...)
 	}
 	if t.position >= 0 && t.length() >= d.halfLength(t.position) {
@@ -136,11 +137,16 @@ func (d *eventDay) enter(t turn) (skipped []int) {
 	if d.position < 0 { // a day may begin anywhere in the plan
 		skipped = skipped[:min(reach, len(skipped))]
 	}
-	d.position, d.next, d.lag = t.position, t.position+1, 0
-	d.began, d.planned = t.start(), d.talks[t.position].Start
-	if place == 0 {
+	switch {
+	case place != 0: // the crew has chosen this talk
+		d.lag, d.lead = 0, 0
+	case d.position >= 0 && t.start().Sub(d.began) < d.halfLength(d.position)/2:
+		d.lag, d.lead = reach, d.lead+1
+	default:
 		d.lag = reach
 	}
+	d.position, d.next = t.position, t.position+1
+	d.began, d.planned = t.start(), d.talks[t.position].Start
 	return skipped
 }
 
@@ -242,4 +248,20 @@ func (f *findings) addAhead(i int, end time.Time) {
 		}
 	}
 	f.addPlanned(Anywhere, passed...)
+}
+
+// addBehind adds the talks that the crew may have pressed past. Presses that hurry through the plan mean
+// that only if the day then continues at its planned pace.
+func (f *findings) addBehind(end time.Time) {
+	d := f.day
+	if d.lead == 0 || end.Sub(d.began) < d.halfLength(d.position)/2 {
+		return
+	}
+	i := d.position
+	for ; i > d.position-d.lead && d.follows(i); i-- {
+		f.addPlanned(Anywhere, i-1)
+	}
+	if d.follows(i) {
+		f.addPlanned(AtStart, i-1)
+	}
 }
