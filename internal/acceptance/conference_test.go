@@ -46,6 +46,24 @@ func (h *site) awaitTalks(room string, names ...string) []talkReplay {
 	return program.Replays
 }
 
+// publishWaiting waits until a room has the given number of reviews, and publishes those replays as they are.
+func (h *site) publishWaiting(room string, count int) {
+	h.Helper()
+	var list struct {
+		Reviews []struct {
+			Video   struct{ UUID string }
+			Version string
+		}
+	}
+	h.waitFor(fmt.Sprint(count, " reviews"), func() bool {
+		h.mustCall(http.MethodGet, "/api/v1/shoal/reviews?room="+room, nil, &list)
+		return len(list.Reviews) == count
+	})
+	for _, r := range list.Reviews {
+		h.mustCall(http.MethodPost, "/api/v1/shoal/videos/"+r.Video.UUID+"/review", map[string]any{"version": r.Version, "publish": true}, nil)
+	}
+}
+
 // decodeTalks decodes the replays, and returns their total number of frames.
 func (h *site) decodeTalks(replays []talkReplay) (sum mediacheck.Decoded) {
 	h.Helper()
@@ -195,6 +213,7 @@ func TestConferenceInBrowser(t *testing.T) {
 	crew.checkLayout("conference-studio")
 	crew.press("#finish-talk")
 
+	h.publishWaiting(hall, 2)
 	published := slices.Delete(titles, 2, 3)
 	replays := h.awaitTalks(hall, published...)
 	before := h.decodeTalks(replays)
@@ -275,6 +294,7 @@ func TestTalksInCluster(t *testing.T) {
 	h.sleep(9 * time.Second)
 	h.mustCall(http.MethodPost, "/api/v1/shoal/studio/"+v.UUID+"/end", nil, nil)
 	limits["three"] = time.Since(began)
+	h.publishWaiting(v.UUID, 2)
 	replays := h.awaitTalks(v.UUID, "one", "two", "three")
 	for i := range c.nodes {
 		for _, r := range at(i).awaitTalks(v.UUID, "one", "two", "three")[1:] {
@@ -333,5 +353,7 @@ func TestUnrecordedTalkWithoutQuorum(t *testing.T) {
 	h.waitFor("both cuts", func() bool { return len(h.sessions(v.UUID)) == 3 })
 	h.awaitRecorded(v.UUID, 3)
 	end()
-	h.awaitTalks(v.UUID, "three")
+	h.awaitTalks(v.UUID) // both are next to the unrecorded talk
+	h.publishWaiting(v.UUID, 2)
+	h.awaitTalks(v.UUID, "two", "three")
 }

@@ -13,6 +13,9 @@ import (
 // another day.
 const night = 8 * time.Hour
 
+// clickThrough is how many times shorter than expected a turn is if the crew has only clicked through it.
+const clickThrough = 10
+
 // A take is a session, or a press that began none.
 type take struct {
 	recording  string // "" for a press without a session
@@ -43,7 +46,7 @@ func (p plan) follows(i int) bool {
 	return i > 0 && i < len(p.talks) && p.talks[i].Start.Sub(p.talks[i-1].End) < night
 }
 
-func (p plan) halfLength(i int) time.Duration { return p.talks[i].End.Sub(p.talks[i].Start) / 2 }
+func (p plan) length(i int) time.Duration { return p.talks[i].End.Sub(p.talks[i].Start) }
 
 // suspicions returns what each of a room's takes may contain.
 func (p plan) suspicions(takes []take) []Suspicion {
@@ -120,7 +123,7 @@ func (d *eventDay) judge(i int) (all []Suspicion) {
 		f.addBehind(take.end)
 		all = append(all, f.all...)
 	}
-	if t.position >= 0 && t.length() >= d.halfLength(t.position) {
+	if t.position >= 0 && t.length() >= d.length(t.position)/2 {
 		d.given[t.position] = true
 	}
 	return all
@@ -140,14 +143,21 @@ func (d *eventDay) enter(t turn) (skipped []int) {
 	switch {
 	case place != 0: // the crew has chosen this talk
 		d.lag, d.lead = 0, 0
-	case d.position >= 0 && t.start().Sub(d.began) < d.halfLength(d.position)/2:
-		d.lag, d.lead = reach, d.lead+1
-	default:
+	case d.hasLasted(t.start()):
 		d.lag = reach
+	case reach > 0: // the crew is catching up
+		d.lag = reach - 1
+	default:
+		d.lead++
 	}
 	d.position, d.next = t.position, t.position+1
 	d.began, d.planned = t.start(), d.talks[t.position].Start
 	return skipped
+}
+
+// hasLasted reports whether the crew has done more than click through the talk that was started last.
+func (d *eventDay) hasLasted(until time.Time) bool {
+	return d.position < 0 || until.Sub(d.began) >= d.length(d.position)/clickThrough
 }
 
 // outlook returns the day's talks that have yet to come. reach is how many of them may have come on
@@ -158,7 +168,7 @@ func (d *eventDay) outlook(now time.Time) (ahead []int, reach int) {
 			continue
 		}
 		ahead = append(ahead, i)
-		due := d.talks[i].Start.Add(d.halfLength(i)).Sub(d.planned)
+		due := d.talks[i].Start.Add(d.length(i)/2).Sub(d.planned)
 		if due > 0 && due < now.Sub(d.began) {
 			reach++
 		}
@@ -175,8 +185,8 @@ func (d *eventDay) presses(i, step int) (found []turn) {
 			continue
 		}
 		found = append(found, t)
-		isBrief := t.length() < d.turns[i].length()/10 || t.length() == 0
-		wasGiven := t.position >= 0 && t.length() > d.halfLength(t.position)
+		isBrief := t.length() < d.turns[i].length()/clickThrough || t.length() == 0
+		wasGiven := t.position >= 0 && t.length() > d.length(t.position)/2
 		if !isBrief || wasGiven {
 			break
 		}
@@ -254,7 +264,7 @@ func (f *findings) addAhead(i int, end time.Time) {
 // that only if the day then continues at its planned pace.
 func (f *findings) addBehind(end time.Time) {
 	d := f.day
-	if d.lead == 0 || end.Sub(d.began) < d.halfLength(d.position)/2 {
+	if d.lead == 0 || !d.hasLasted(end) {
 		return
 	}
 	i := d.position

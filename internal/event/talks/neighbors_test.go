@@ -15,6 +15,7 @@ func TestSuspicions(t *testing.T) {
 	for _, tt := range []struct{ name, plan, presses, want string }{
 		{"careful", "A B R C D", "A:30m B:30m R:30m C:30m D:30m", "B:end R:anywhere C:start"},
 		{"a minute late", "A B R C", "A:30m B:31m R:29m C:30m", "B:end R:anywhere C:start"},
+		{"started as it ends", "A B R C D", "A:30m B:58m R:2m C:30m D:30m", "B:end R:anywhere C:start"},
 		{"late day", "A B C R", "A:40m B:40m C:40m R:30m", "C:end R:anywhere"},
 		{"faster than the plan", "A B R C D", "A:5s B:5s R:5s C:5s D:5s", "B:end R:anywhere C:start"},
 		{"no refusal", "A B C", "A:3h C:1s -:1h", ""},
