@@ -41,12 +41,15 @@ func TestAfterConference(t *testing.T) {
 	s := ownSite(t, federationFlags(t)...)
 	r := &endedRoom{T: t, site: s, owner: s.root}
 	r.broadcast()
+	r.findMarks()
+	r.review()
+	r.publishMarked()
 	r.checkPublished()
 	r.editTalks()
 	r.downloadAll()
 	r.readReport()
 	r.tidyUp()
-	expectNoPageErrors(t, r.page, "original.mp4")
+	expectNoPageErrors(t, r.page, "original.mp4", "409")
 }
 
 // broadcast runs a pause and three talks, with 3, 7 and 7 viewers. The second talk is not recorded.
@@ -55,8 +58,14 @@ func (r *endedRoom) broadcast() {
 	r.uuid = room.uuid
 	route, now := "/shoal/lives/"+room.uuid+"/talks", time.Now()
 	r.owner.put(route, object{"talks": []object{
-		{"id": "a", "title": openingTitle, "start": now, "end": now, "speakers": "Harbor pilots", "abstract": "How currents shift."},
-		{"id": "b", "title": "Closed session", "start": now.Add(time.Hour), "end": now.Add(time.Hour), "doNotRecord": true},
+		{
+			"id": "a", "title": openingTitle, "speakers": "Harbor pilots", "abstract": "How currents shift.",
+			"start": now, "end": now.Add(time.Hour),
+		},
+		{
+			"id": "b", "title": "Closed session", "speakers": "Night watch", "doNotRecord": true,
+			"start": now.Add(time.Hour), "end": now.Add(time.Hour),
+		},
 		{"id": "c", "title": closingTitle, "start": now.Add(2 * time.Hour), "end": now.Add(2 * time.Hour), "speakers": "Organizing team"},
 	}})
 	publisher := encoder.Publisher{URL: "rtmp://" + r.site.rtmp + "/live/" + room.key, Source: clip.get(r).Loop()}
@@ -68,14 +77,14 @@ func (r *endedRoom) broadcast() {
 	for i, talk := range []struct {
 		id               string
 		viewers, seconds int
-	}{{"a", 3, 5}, {"b", 7, 0}, {"c", 7, 3}} {
+	}{{"a", 3, 5}, {"b", 7, 0}, {"c", 7, 7}} {
 		r.owner.put(route+"/now", object{"talk": talk.id})
 		r.owner.await("/shoal/event-report", fmt.Sprintf("talks.%d.talk", i+1), talk.id)
 		r.stayOnAir(i+1, talk.viewers, talk.seconds)
 	}
 	r.page = r.site.openAs(r.owner, browser.Emulation{Width: 1366, Height: 900})
 	r.page.Goto(r.site.URL + "/studio/" + room.uuid)
-	r.page.Wait(waitTimeout, visible("#end"))
+	r.page.Wait(waitTimeout, visible("#end")+" && "+contains("#waiting-count", "1 replay"))
 	clickAndConfirm(r.page, "#end")
 	r.page.Wait(waitTimeout, contains("#summary #aired", closingTitle)+" && "+visible("#aired")+" && !"+visible("#trim"))
 	replays := r.owner.get(route)
@@ -147,7 +156,7 @@ func (r *endedRoom) checkPublished() {
 
 func (r *endedRoom) editTalks() {
 	p := r.page
-	p.Reload()
+	p.Goto(r.site.URL + "/studio/" + r.uuid)
 	p.Wait(waitTimeout, visible("#summary #aired"))
 	r.expectAll("the ended room", browser.Eval[string](p, `document.querySelector("#aired").textContent`),
 		openingTitle, "Harbor pilots", "Peak audience 3", "Between talks", "Closed session", "Not recorded")

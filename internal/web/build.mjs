@@ -66,7 +66,7 @@ const icon = `data:image/svg+xml;base64,${await readFile(join(here, "ui/style/ic
 async function bundle() {
   const result = await build({
     absWorkingDir: here,
-    entryPoints: [...pages.map(entryOf), "ui/style/style.css", "ui/style/event.css", "ui/style/poster.css", "ui/style/station-pages.css", "ui/style/calendar.css", "ui/style/tour.css", "ui/style/system.css", "ui/style/afterwards.css", "ui/style/editor.css", "ui/style/timeline.css", "ui/style/manual.css", "ui/style/hallcheck.css"],
+    entryPoints: [...pages.map(entryOf), "ui/style/style.css", "ui/style/event.css", "ui/style/poster.css", "ui/style/station-pages.css", "ui/style/calendar.css", "ui/style/tour.css", "ui/style/system.css", "ui/style/afterwards.css", "ui/style/editor.css", "ui/style/review.css", "ui/style/timeline.css", "ui/style/manual.css", "ui/style/hallcheck.css"],
     plugins: [
       await playerCore(here, entryOf("watch"), { whole: true }),
       await playerCore(here, entryOf("embed"), { whole: false }),

@@ -217,6 +217,7 @@ func TestTimelineEditing(t *testing.T) {
 	p.await("#proposal", "2 talks")
 	p.editByHand()
 	p.applyDespiteFailures()
+	p.reviewNeighbors()
 	p.joinPublished()
 	p.chooseDays()
 }
@@ -309,12 +310,26 @@ func (p *timelineTab) applyDespiteFailures() {
 	p.click("#publish")
 	p.page.Wait(waitTimeout, `document.querySelector("#publish-form .check")`)
 	offered := browser.Eval[[]string](p.page, `[...document.querySelectorAll("#publish-form .check")].map((row) => row.textContent)`)
-	if want := []string{"Knots", "<b>Sails</b>", "Cancelled"}; !slices.Equal(offered, want) {
+	if want := []string{"Cancelled"}; !slices.Equal(offered, want) {
 		p.Errorf("the page offers to publish %q, want %q", offered, want)
 	}
 	p.click("#publish-confirm")
-	p.await("#apply-outcome", "3 talks are published")
-	p.parts()[1].expect(object{"talk": "1", "privacy": private})
+	p.await("#apply-outcome", "1 talk is published")
+}
+
+// reviewNeighbors publishes the talks on both sides of the refused one.
+func (p *timelineTab) reviewNeighbors() {
+	p.await("#waiting-count", "2 replays")
+	p.audit("waiting")
+	p.click("#waiting-reviews button")
+	for range 2 {
+		p.page.Wait(waitTimeout, visible("#look-publish"))
+		p.click("#look-publish")
+		p.await("#look-outcome", "is published")
+		p.click("#look-onward")
+	}
+	p.await("#parts li:first-child", "Public")
+	p.parts()[1].expect(object{"talk": "1", "privacy": private, "mayContainRefusedTalk": true})
 }
 
 // joinPublished reaches the timeline from a replay's editor.

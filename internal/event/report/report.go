@@ -27,6 +27,7 @@ type reportedTalk struct {
 	Title       string           `json:"title"`
 	Speakers    string           `json:"speakers"`
 	DoNotRecord bool             `json:"doNotRecord"`
+	Break       bool             `json:"break,omitempty" doc:"It is a break that the timeline has given a replay. It has doNotRecord too."`
 	Running     bool             `json:"running"`
 	Start       time.Time        `json:"start"`
 	Duration    float64          `json:"duration" doc:"Seconds on the air."`
@@ -65,8 +66,7 @@ func (r Routes) build(ctx context.Context, filter talks.HistoryFilter, now time.
 		return eventReport{}, err
 	}
 	for n, s := range sessions {
-		entry := talks.Talk{Title: s.Title, Speakers: s.Speakers, DoNotRecord: s.Unrecorded, MarkedBreak: s.IsMarkedBreak}
-		if (s.Talk == "" || entry.IsBreak()) && s.ReplayID == 0 {
+		if (s.Talk == "" || isBreak(&s)) && s.ReplayID == 0 {
 			continue
 		}
 		// The sessions of one talk share an entry, but each pause between talks gets its own.
@@ -82,6 +82,10 @@ func (r Routes) build(ctx context.Context, filter talks.HistoryFilter, now time.
 	return report, nil
 }
 
+func isBreak(s *talks.Aired) bool {
+	return talks.Talk{Title: s.Title, Speakers: s.Speakers, DoNotRecord: s.Unrecorded, MarkedBreak: s.IsMarkedBreak}.IsBreak()
+}
+
 func newTalk(s *talks.Aired) reportedTalk {
 	t := reportedTalk{
 		Room:        s.Room,
@@ -90,6 +94,7 @@ func newTalk(s *talks.Aired) reportedTalk {
 		Title:       s.Title,
 		Speakers:    s.Speakers,
 		DoNotRecord: s.Unrecorded,
+		Break:       isBreak(s),
 		Start:       s.Start,
 		Watched:     new(0.0),
 		Replays:     []reportedReplay{},

@@ -85,9 +85,10 @@ type reviewedRoom struct {
 }
 
 type refusedTalk struct {
-	Talk  string `json:"talk" doc:"Its ID in the program. Empty if it is unknown."`
-	Title string `json:"title" doc:"Empty if the program no longer has the talk."`
-	Edge  string `json:"edge" enum:"start,end,anywhere"`
+	Talk     string `json:"talk" doc:"Its ID in the program. Empty if it is unknown."`
+	Title    string `json:"title" doc:"Empty if the program no longer has the talk."`
+	Speakers string `json:"speakers"`
+	Edge     string `json:"edge" enum:"start,end,anywhere"`
 }
 
 type reviewedTrim struct {
@@ -164,11 +165,12 @@ func (w waiting) describe(ctx context.Context, q state.Querier, v *catalog.Video
 // refusedTalks lists the talks to look for. Lifted refusals are named only if there are no others.
 func (w waiting) refusedTalks(ctx context.Context, q state.Querier) ([]refusedTalk, error) {
 	return state.List(ctx, q, "refused talks", func(row state.Row) (t refusedTalk, err error) {
-		err = row.Scan(&t.Talk, &t.Title, &t.Edge)
+		err = row.Scan(&t.Talk, &t.Title, &t.Speakers, &t.Edge)
 		return t, err
-	}, `SELECT x.talk, coalesce((SELECT e.value ->> 'title' FROM talk_program p CROSS JOIN json_each(p.talks) e
-			WHERE p.video_id = x.room AND e.value ->> 'id' = x.talk), ''), x.edge
-		FROM replay_suspicion x WHERE x.recording = ?1 AND NOT x.reviewed
+	}, `SELECT x.talk, coalesce(e.value ->> 'title', ''), coalesce(e.value ->> 'speakers', ''), x.edge
+		FROM replay_suspicion x LEFT JOIN talk_program p ON p.video_id = x.room
+			LEFT JOIN json_each(p.talks) e ON e.value ->> 'id' = x.talk
+		WHERE x.recording = ?1 AND NOT x.reviewed
 			AND (x.marks OR NOT EXISTS (SELECT 1 FROM replay_suspicion WHERE recording = ?1 AND marks))
 		ORDER BY x.edge DESC, x.talk`, w.recording)
 }

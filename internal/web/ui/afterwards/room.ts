@@ -1,5 +1,5 @@
 // The talks that a room has broadcast. The studio shows the list after the end, and otherwise in its Talks tab.
-import { type AiredReplay, type AiredTalk, downloadUrl, getReport } from "../api/afterwards.ts";
+import { type AiredReplay, type AiredTalk, downloadUrl, getReport, isTalk } from "../api/afterwards.ts";
 import { privacyWords } from "../choices.ts";
 import { copyButton } from "../clipboard.ts";
 import { openDialog } from "../dialog.ts";
@@ -9,8 +9,10 @@ import { figures } from "../duration.ts";
 import { showFailure } from "../failure.ts";
 import { reportOutage } from "../failure-notice.ts";
 import { type Key, language, number, t, time } from "../i18n.ts";
+import { markBadge } from "../review/mark.ts";
 import { addressFor } from "../share.ts";
 import { text } from "../studio/text.ts";
+import { isRefused } from "../talks/view.ts";
 import { timelineUrl } from "../timeline/url.ts";
 import "../words/talks.ts";
 import { offerArchive, replaysOf } from "./download.ts";
@@ -89,7 +91,7 @@ function draw(): void {
   const target = section.closest("#summary") ? undefined : "_blank";
   refill(notices, [missing, target, language()], () => missingNotices(missing, target));
   refill(list, [talks, language()], () => {
-    readouts.replaceChildren(...totals(talks.filter((talk) => talk.talk)));
+    readouts.replaceChildren(...totals(talks.filter(isTalk)));
     return talks.flatMap(rowsOf);
   });
   if (focused && !focused.isConnected) document.getElementById(focused.id)?.focus();
@@ -100,7 +102,7 @@ function rowsOf(talk: AiredTalk): HTMLElement[] {
   const [first, ...others] = talk.replays;
   const audience = { peak: number(talk.peak), minutes: minutes(talk.watched) };
   const facts = [el("span", {}, time(new Date(talk.start)))];
-  if (talk.talk) facts.push(text("span", "after.audience", {}, audience));
+  if (isTalk(talk)) facts.push(text("span", "after.audience", {}, audience));
   return [row(talk, first, facts), ...others.map((replay) => row(talk, replay, [text("span", "after.continued")]))];
 }
 
@@ -116,19 +118,19 @@ function row(talk: AiredTalk, replay: AiredReplay | undefined, facts: HTMLElemen
   const details = el(
     "p",
     { class: "facts" },
-    !talk.talk && badge("after.between"),
-    talk.doNotRecord && badge("talks.unrecorded"),
-    replay ? badge(privacyWords[replay.privacy]) : !talk.doNotRecord && badge("after.noReplay"),
+    !isTalk(talk) && badge("after.between"),
+    isRefused(talk) && !replay && badge("talks.unrecorded"),
+    ...(replay ? markBadge(replay) : []),
+    replay ? badge(privacyWords[replay.privacy]) : !isRefused(talk) && badge("after.noReplay"),
     el("span", {}, figures(replay?.duration ?? talk.duration)),
     ...facts,
   );
   const speakers = talk.speakers && el("p", { dir: "auto" }, talk.speakers);
   const description = el("div", { class: "row-text" }, title, speakers, details);
-  return el("li", { class: !talk.talk && "pause" }, description, replay && actions(replay, talk));
+  return el("li", { class: !isTalk(talk) && "pause" }, description, replay && actions(replay, talk));
 }
 
 function actions(replay: AiredReplay, talk: AiredTalk): HTMLElement {
-  const isTalk = talk.talk !== "";
   const { uuid, name } = replay;
   const attributes = (id: string, key: Key) => ({
     id: `${id}-${uuid}`,
@@ -152,9 +154,9 @@ function actions(replay: AiredReplay, talk: AiredTalk): HTMLElement {
     "div",
     { class: "actions", role: "group", "aria-label": name },
     link("timeline", "nav.timeline", timelineUrl(talk.room, uuid)),
-    isTalk && button("trim", "after.trim", () => editTrim(replay)),
-    isTalk && copyButton(() => `${origin}/w/${uuid}`, "copy.link"),
-    isTalk && checkDownload(link("download", "after.download", downloadUrl(uuid))),
+    isTalk(talk) && button("trim", "after.trim", () => editTrim(replay)),
+    isTalk(talk) && copyButton(() => `${origin}/w/${uuid}`, "copy.link"),
+    isTalk(talk) && checkDownload(link("download", "after.download", downloadUrl(uuid))),
     link("details", "after.edit", `/my/videos/${uuid}`),
   );
 }

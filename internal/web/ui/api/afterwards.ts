@@ -7,6 +7,9 @@ export type ReportFilter = Query<"getEventReport">;
 export type AiredTalk = Report["talks"][number];
 export type AiredReplay = AiredTalk["replays"][number];
 
+/** The report also lists breaks and the time between talks, if they have a replay. */
+export const isTalk = (entry: AiredTalk) => entry.talk !== "" && !entry.break;
+
 export const maxArchiveVideos = 500;
 
 const base = "/api/v1/shoal";
@@ -17,10 +20,14 @@ export function getReport(filter: ReportFilter = {}): Promise<Report> {
 
 export const reportCsvUrl = (filter: ReportFilter) => `${base}/event-report.csv${query({ ...filter })}`;
 
-export function planArchive(ids: number[]): Promise<Reply<"planArchive">> {
-  return call("GET", `${base}/archive?videos=${ids.join()}`, { patience: 120_000 });
+const selection = (ids: number[], includeMarked: boolean) =>
+  `?videos=${ids.join()}${includeMarked ? "&includeMarked=true" : ""}`;
+
+export function planArchive(ids: number[], includeMarked: boolean): Promise<Reply<"planArchive">> {
+  return call("GET", `${base}/archive${selection(ids, includeMarked)}`, { patience: 120_000 });
 }
 
-export const archiveUrl = (ids: number[]) => `${base}/archive.zip?videos=${ids.join()}`;
+export const archiveUrl = (ids: number[], includeMarked: boolean) =>
+  `${base}/archive.zip${selection(ids, includeMarked)}`;
 
 export const downloadUrl = (uuid: string) => base + path`/videos/${uuid}/download`;

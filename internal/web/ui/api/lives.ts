@@ -130,7 +130,9 @@ export interface TalkSummary {
   title: string;
   speakers: string;
   start: string;
+  /** A break has it too, although it is saved privately. */
   doNotRecord: boolean;
+  break?: boolean;
 }
 
 export interface RecordedTalk {

@@ -17,6 +17,8 @@ export interface Trim {
   ends: number[];
   hasVideo: boolean;
   uploadedThumbnail: boolean;
+  /** A wider selection may undo the review that has published the video. */
+  reviewed?: boolean;
 }
 
 export interface Audience {

@@ -33,6 +33,8 @@ export interface Video {
   isLocal?: boolean;
   /** No reachable node or bucket has the media. */
   mediaMissing?: boolean;
+  /** Only for those who manage the video. */
+  mayContainRefusedTalk?: boolean;
   interrupted?: boolean;
   onBreak?: boolean;
   sourceLost?: boolean;
@@ -114,6 +116,8 @@ export interface VideoChange {
   commentsPolicy?: number;
   channelId?: number;
   openEarlierPart?: boolean;
+  /** Confirms that a video which may contain a refused talk is to be published. */
+  reviewed?: boolean;
 }
 
 export function changeVideo(ref: string, change: VideoChange): Promise<void> {

@@ -2,13 +2,14 @@
 import { ignoreFailure } from "../api/call.ts";
 import { type Privacy, privacy } from "../api/lives.ts";
 import { getMe } from "../api/session.ts";
-import { changeVideo, deleteVideo, type Video } from "../api/videos.ts";
+import { deleteVideo, type Video } from "../api/videos.ts";
 import { fillPrivacies } from "../choices.ts";
 import { confirmed } from "../confirm.ts";
 import { openDialog } from "../dialog.ts";
 import { el, find } from "../dom.ts";
 import { explain, showFailure } from "../failure.ts";
 import { number, say } from "../i18n.ts";
+import { changeOrAsk } from "../review/ask.ts";
 import { text } from "../studio/text.ts";
 import { BulkActions } from "./bulk.ts";
 import type { VideoFilter } from "./filter.ts";
@@ -17,7 +18,7 @@ import type { VideoFilter } from "./filter.ts";
 export function startBulkActions(filter: VideoFilter, reload: () => Promise<void>): BulkActions {
   const matching = async () => (await filter.all()).filter((video) => !video.isLive);
   const bulk = new BulkActions(matching);
-  const apply = async (videos: Video[], change: (uuid: string) => Promise<void>) => {
+  const apply = async (videos: Video[], change: (video: Video) => Promise<void>) => {
     bulk.clear();
     await applyToEach(videos, change);
     await reload();
@@ -28,8 +29,8 @@ export function startBulkActions(filter: VideoFilter, reload: () => Promise<void
   });
   bulk.add("after.download", "bulk-download", download);
   bulk.add("after.privacy", "bulk-privacy", (videos) => {
-    const withheld = videos.filter((video) => filter.isWithheld(video)).length;
-    askPrivacy(videos.length, withheld, (chosen) => apply(videos, (uuid) => changeVideo(uuid, { privacy: chosen })));
+    const pauses = videos.filter((video) => filter.isPause(video)).length;
+    askPrivacy(videos.length, pauses, (chosen) => apply(videos, (video) => changeOrAsk(video, { privacy: chosen })));
   });
   const remove = bulk.add("video.delete", "bulk-delete", async (videos) => {
     const args = { n: number(videos.length) };
@@ -39,7 +40,7 @@ export function startBulkActions(filter: VideoFilter, reload: () => Promise<void
       args,
       yes: "video.delete",
     });
-    if (agreed) await apply(videos, deleteVideo);
+    if (agreed) await apply(videos, (video) => deleteVideo(video.uuid));
   });
   remove.classList.add("danger");
   return bulk;
@@ -50,14 +51,14 @@ async function download(videos: Video[]): Promise<void> {
   return offerArchive(videos.map((video) => ({ id: video.id, privacy: video.privacy.id })));
 }
 
-function askPrivacy(count: number, withheld: number, apply: (chosen: Privacy) => unknown): void {
+function askPrivacy(count: number, pauses: number, apply: (chosen: Privacy) => unknown): void {
   const select = el("select", { id: "bulk-privacy-choice" });
   fillPrivacies(select, privacy.private, false);
   const form = el(
     "form",
     { class: "form" },
     text("p", "after.selected", {}, { n: number(count) }),
-    withheld > 0 && text("p", "after.privacy.withheld", { class: "notice" }, { n: number(withheld) }),
+    pauses > 0 && text("p", "after.privacy.pauses", { class: "notice" }, { n: number(pauses) }),
     el("div", { class: "form-row" }, text("label", "video.privacy", { for: select.id }), select),
     el("div", { class: "form-actions" }, text("button", "form.save", { type: "submit", class: "button strong" })),
   );
@@ -70,7 +71,7 @@ function askPrivacy(count: number, withheld: number, apply: (chosen: Privacy) =>
 }
 
 /** Changes one video at a time, and lists those that fail. */
-async function applyToEach(videos: Video[], change: (uuid: string) => Promise<void>): Promise<void> {
+async function applyToEach(videos: Video[], change: (video: Video) => Promise<void>): Promise<void> {
   const total = number(videos.length);
   const progress = text("p", "after.done", {}, { n: number(0), total });
   const result = find("#bulk-result");
@@ -79,7 +80,7 @@ async function applyToEach(videos: Video[], change: (uuid: string) => Promise<vo
   let done = 0;
   for (const video of videos) {
     try {
-      await change(video.uuid);
+      await change(video);
       done++;
       say(progress, "after.done", { n: number(done), total });
     } catch (error) {

@@ -1,6 +1,6 @@
 // The filters of My videos. They are kept in the URL, so that the Back button and the pager keep them.
 import { roomOptions } from "../afterwards/figures.ts";
-import { type AiredTalk, getReport } from "../api/afterwards.ts";
+import { type AiredTalk, getReport, isTalk } from "../api/afterwards.ts";
 import { getAll, getMyVideos, type List, type Range, type Video } from "../api/videos.ts";
 import { option, privacyWords } from "../choices.ts";
 import { el, find } from "../dom.ts";
@@ -36,17 +36,17 @@ export class VideoFilter {
     return names.some(value);
   }
 
-  /** Reports whether a video is a recording that was never meant to be published. */
-  isWithheld(video: Video): boolean {
+  /** Reports whether a video is a recording of a break, or of the time between talks. */
+  isPause(video: Video): boolean {
     const talk = this.talks.get(video.uuid);
-    return talk !== undefined && (!talk.talk || talk.doNotRecord);
+    return talk !== undefined && !isTalk(talk);
   }
 
   /** Returns what a row says about its talk. */
   facts(video: Video): HTMLElement[] {
     const talk = this.talks.get(video.uuid);
     if (!talk) return [];
-    if (!talk.talk) return [text("span", "after.between", { class: "badge" })];
+    if (!isTalk(talk)) return [text("span", "after.between", { class: "badge" })];
     const byline = el("span", { dir: "auto" }, [talk.speakers, talk.roomName].filter(Boolean).join(" · "));
     return [byline, text("span", "after.livePeak", {}, { n: number(talk.peak) })];
   }
@@ -73,8 +73,8 @@ export class VideoFilter {
   private matchesTalk(video: Video): boolean {
     const talk = this.talks.get(video.uuid);
     if (value("room") && value("room") !== (talk?.room ?? video.uuid)) return false;
-    if (value("kind") === "talks") return Boolean(talk?.talk);
-    return value("kind") !== "pauses" || talk?.talk === "";
+    if (value("kind") === "talks") return talk !== undefined && isTalk(talk);
+    return value("kind") !== "pauses" || this.isPause(video);
   }
 
   private request(range: Range): Promise<List<Video>> {

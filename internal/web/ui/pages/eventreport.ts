@@ -2,11 +2,12 @@
 import { offerArchive, replaysOf } from "../afterwards/download.ts";
 import { highestPeak, minutes, roomOptions, totals } from "../afterwards/figures.ts";
 import { missingNotices } from "../afterwards/missing.ts";
-import { type AiredTalk, getReport, type ReportFilter, reportCsvUrl } from "../api/afterwards.ts";
+import { type AiredTalk, getReport, isTalk, type ReportFilter, reportCsvUrl } from "../api/afterwards.ts";
 import { el, find } from "../dom.ts";
 import { checkDownload } from "../download.ts";
 import { showFailure } from "../failure.ts";
 import { number, time } from "../i18n.ts";
+import { markBadge } from "../review/mark.ts";
 import { startMyPage } from "./common.ts";
 
 await startMyPage();
@@ -29,7 +30,7 @@ async function load(): Promise<void> {
   try {
     const report = await getReport(filter);
     if (request !== requests) return;
-    talks = report.talks.filter((talk) => talk.talk);
+    talks = report.talks.filter(isTalk);
     if (rooms.length === 1) rooms.append(...roomOptions(talks));
     find("#missing-talks").replaceChildren(...missingNotices(report.withoutReplay));
     find("#report-truncated").hidden = !report.truncated;
@@ -66,7 +67,7 @@ function draw(): void {
     return el(
       "tr",
       {},
-      el("th", { scope: "row" }, title, el("p", { class: "hint" }, details)),
+      el("th", { scope: "row" }, title, el("p", { class: "hint" }, details), ...markBadge(...talk.replays)),
       barCell(number(talk.peak), talk.peak, peak),
       barCell(minutes(talk.watched), talk.watched ?? 0, longest),
     );

@@ -4,6 +4,7 @@ import { find } from "../dom.ts";
 import { showFailure } from "../failure.ts";
 import { count, hush, t } from "../i18n.ts";
 import { icon } from "../icons.ts";
+import { WaitingList } from "../review/list.ts";
 import type { Tile } from "../rooms/tile.ts";
 import { briefProblem, getStatuses, type Statuses } from "../studio/brief.ts";
 import { showInTab, whileHidden } from "../studio/tab-title.ts";
@@ -18,6 +19,8 @@ await startMyPage();
 const tileModule = await import("../rooms/tile.ts"); // it includes the player
 find("#back").append(icon("back"));
 const grid = find("#monitor-rooms");
+const waiting = new WaitingList(undefined, () => find("h1").focus());
+find("#content").prepend(waiting.root);
 const onlyActive = find<HTMLInputElement>("#monitor-active");
 /** Tiles keep their places, and one whose stream ends stays, because the end may be an accident. */
 const tiles = new Map<string, Tile>();
@@ -86,3 +89,4 @@ onlyActive.addEventListener("change", arrange);
 document.addEventListener("shoal:language", refresh);
 whileSeen(pollInterval, refresh);
 whileHidden(loadRooms);
+waiting.start();

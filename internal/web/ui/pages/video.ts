@@ -62,7 +62,22 @@ async function begin(): Promise<void> {
     void panels.then((editor) => editor.showPlayer());
   }
 
+  async function showMark(): Promise<void> {
+    const { showMarkNotice } = await import("../review/notice.ts");
+    await showMarkNotice(find("#marked"), video.uuid, showReviewed);
+    if (!find("#marked").hidden) await access.refresh(); // a wider trim can undo a review
+  }
+
+  async function showReviewed(): Promise<void> {
+    find("#name").focus();
+    showReady();
+    void loaded?.sharing.refresh();
+    await Promise.all([access.refresh(), showMark()]);
+  }
+
+  if (video.mayContainRefusedTalk) showMark().catch(reportOutage);
   startSave(form, { details, access, media: () => loaded?.parts ?? {} }, async () => {
+    if (!video.isLive) showMark().catch(reportOutage);
     void waitsForUplink().then((waits) => (find("#saved-later").hidden = !waits));
     void loaded?.sharing.refresh();
     void showDownload(video);

@@ -11,6 +11,7 @@ import { bytes, percent, say } from "../i18n.ts";
 import { startBulkActions } from "../myvideos/actions.ts";
 import { VideoFilter } from "../myvideos/filter.ts";
 import { pageOf, showPager } from "../pager.ts";
+import { markBadge } from "../review/mark.ts";
 import { row } from "../row.ts";
 import { timelineUrl } from "../timeline/url.ts";
 import "../words/library.ts";
@@ -60,7 +61,7 @@ async function look(): Promise<void> {
         const { node, update } = row(v, `/my/videos/${v.uuid}`, studio, timeline, watch);
         update(v);
         node.prepend(bulk.checkbox(v));
-        find(".facts", node).append(...filter.facts(v));
+        find(".facts", node).append(...markBadge(v), ...filter.facts(v));
         if (stateOf(v) === "making") find(".badge", node).after(el("span", { class: "done" }));
         void import("../studio/ended.ts").then((m) => m.offerToContinue(find(".actions", node), v.uuid));
         return node;

@@ -1,6 +1,6 @@
 // The page of one live, and later of its replay: player, facts, and ways to pass it on.
 import { ignoreFailure } from "../api/call.ts";
-import type { Live, TalkSummary } from "../api/lives.ts";
+import { type Live, privacy, type TalkSummary } from "../api/lives.ts";
 import { knownSession } from "../api/session.ts";
 import { countIn } from "../audience.ts";
 import { creditLine } from "../credit.ts";
@@ -26,6 +26,7 @@ import { shareButton } from "../share.ts";
 import { expandShortLink } from "../state.ts";
 import { showSubscribe } from "../subscribe.ts";
 import { showTalks } from "../talks/guest.ts";
+import { isRefused } from "../talks/view.ts";
 import { render } from "../text.ts";
 import { offersAccount } from "../visitor.ts";
 import { sayWhen } from "../when.ts";
@@ -84,6 +85,7 @@ function show(): void {
   offerTalks();
   offerToContinue(live);
   offerRelated(live);
+  offerMark(live);
   if ("mediaSession" in navigator && !isRadio(player)) navigator.mediaSession.metadata = new MediaMetadata({ title: fullTitle(live), artist: live.channel?.displayName ?? t("site.name") });
 }
 
@@ -104,6 +106,16 @@ function offerRelated({ uuid, state, host, uploaded }: Live): void {
   if (relatedOffered || state !== "replay" || host || uploaded) return;
   relatedOffered = true;
   void started.then(async () => (await import("../event/related.ts")).showRelated(find("#related"), uuid)).catch(reportOutage);
+}
+
+let markOffered = false;
+
+/** Tells those who manage a private replay that it may contain a refused talk. */
+function offerMark({ uuid, state, privacy: audience }: Live): void {
+  if (markOffered || state !== "replay" || audience !== privacy.private) return;
+  markOffered = true;
+  find<HTMLAnchorElement>("#marked-link").href = `/my/videos/${uuid}`;
+  void import("../api/videos.ts").then(async (m) => (find("#marked").hidden = !(await m.getVideo(uuid)).mayContainRefusedTalk)).catch(reportOutage);
 }
 
 let programOffered = false;
@@ -137,7 +149,7 @@ function showTitle(live: Live): void {
   setText("#speakers", (talk ?? live.talk)?.speakers);
   setText("#room-name", talk ? live.name : live.talk?.room);
   find("#since").hidden = !!talk;
-  find("#unrecorded").hidden = !talk?.doNotRecord;
+  find("#unrecorded").hidden = !talk || !isRefused(talk);
 }
 
 /** Leaves unchanged text alone, which a screen reader would announce again. */

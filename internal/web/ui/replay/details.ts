@@ -5,6 +5,7 @@ import { changeVideo, getVideo, type VideoChange, type VideoDetails } from "../a
 import { fillChannels, PrivacyChoice } from "../choices.ts";
 import { entries, field, Mistake } from "../form.ts";
 import { interimPrivacy } from "../privacy-order.ts";
+import { changeOrAsk } from "../review/ask.ts";
 import type { EditorPart } from "./part.ts";
 
 /** Returns the entries of now that differ from those of saved. */
@@ -106,7 +107,7 @@ export class AccessPart implements EditorPart {
     const interim = interimPrivacy({ from, to, restoresMedia, hasNewPasswords: this.hasNewPasswords() });
     if (interim === from) return false;
     const videoPasswords = interim === to ? this.who.typed() : undefined;
-    await changeVideo(this.video.uuid, { privacy: interim, ...(videoPasswords && { videoPasswords }) });
+    await changeOrAsk(this.video, { privacy: interim, ...(videoPasswords && { videoPasswords }) });
     this.saved.privacy = interim;
     if (interim === to) this.who.saved();
     return interim !== to;
@@ -121,7 +122,7 @@ export class AccessPart implements EditorPart {
         ...changed(this.saved, now),
         ...(videoPasswords && { privacy: now.privacy, videoPasswords }),
       };
-      await changeVideo(this.video.uuid, change);
+      await changeOrAsk(this.video, change);
       this.saved = now;
       if (this.who.value === now.privacy) this.who.saved();
     };

@@ -12,10 +12,10 @@ export class Timeline {
   private duration = 0;
 
   /** @param sliders the handles, whose values are times in ms */
-  constructor(video: HTMLVideoElement, ...sliders: HTMLInputElement[]) {
+  constructor(id: string, video: HTMLVideoElement, ...sliders: HTMLInputElement[]) {
     const marks = ["timeline-selection", "timeline-playhead"].map((name) => el("div", { class: name }));
     const track = el("div", { class: "timeline-track" }, this.strip, ...marks);
-    this.root = el("div", { id: "trim-timeline", class: "timeline" }, track, ...sliders, this.ruler);
+    this.root = el("div", { id, class: "timeline" }, track, ...sliders, this.ruler);
     // The keyboard seeks with the video's own controls.
     const scrub = (event: PointerEvent) => {
       if (event.buttons !== 1) return;

@@ -1,6 +1,6 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { nearest, parseTime } from "./times.ts";
+import { inward, nearest, parseTime } from "./times.ts";
 
 test("parseTime", () => {
   const cases = {
@@ -21,4 +21,13 @@ test("nearest", () => {
     [-5, 900, 1100, 9000].map((time) => nearest([0, 2000, 4000], time)),
     [0, 0, 1, 2],
   );
+});
+
+test("inward keeps nothing beyond the time", () => {
+  const points = [0, 2000, 4000, 6000];
+  assert.equal(inward(points, 3900, "end"), 2000);
+  assert.equal(inward(points, 2100, "start"), 4000);
+  assert.equal(inward(points, 3998, "end"), 4000, "the player shows the last frame");
+  assert.equal(inward(points, 2002, "start"), 2000, "the player shows the first frame");
+  assert.equal(inward(points, 7000, "start"), 6000);
 });

@@ -14,3 +14,15 @@ export function nearest(points: number[], time: number): number {
     if (Math.abs(point - time) < Math.abs((points[best] ?? 0) - time)) best = i;
   return best;
 }
+
+export type Edge = "start" | "end";
+
+/** A player that shows the first or last frame of a selection is this far inside it. */
+export const frameInset = 2;
+
+/** Returns the point for an edge that keeps nothing beyond a time, or else the point that keeps least. */
+export function inward(points: number[], time: number, edge: Edge): number {
+  const slack = 2 * frameInset;
+  if (edge === "start") return points.find((point) => point >= time - slack) ?? points.at(-1) ?? 0;
+  return points.filter((point) => point <= time + slack).at(-1) ?? points[0] ?? 0;
+}

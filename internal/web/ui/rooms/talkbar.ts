@@ -6,7 +6,7 @@ import { reportOutage } from "../failure-notice.ts";
 import { language, say, t } from "../i18n.ts";
 import { text } from "../studio/text.ts";
 import { TalkPrompt } from "../talks/prompt.ts";
-import { describeTalk, nowAndNext } from "../talks/view.ts";
+import { describeTalk, nowAndNext, withBreaks } from "../talks/view.ts";
 import "../words/talkedit.ts";
 
 // Both in ms.
@@ -69,7 +69,7 @@ export class TalkBar {
 
   private showChanged(program: Program): void {
     this.changes++;
-    this.draw(program);
+    this.draw(withBreaks(program));
   }
 
   private draw({ now, next }: Pick<Program, "now" | "next">): void {

@@ -6,11 +6,12 @@ import { el, find, refill } from "../dom.ts";
 import { showFailure } from "../failure.ts";
 import { reportOutage } from "../failure-notice.ts";
 import { type Key, language, t } from "../i18n.ts";
+import { WaitingList } from "../review/list.ts";
 import { editTalk } from "../talks/edit.ts";
 import { importTalks } from "../talks/import.ts";
 import { nameTalk } from "../talks/name.ts";
 import { TalkPrompt } from "../talks/prompt.ts";
-import { describeTalk, listByDay, nowAndNext } from "../talks/view.ts";
+import { describeTalk, listByDay, nowAndNext, withBreaks } from "../talks/view.ts";
 import "../words/talkedit.ts";
 import { type MakePanel, text } from "./panel.ts";
 
@@ -71,8 +72,9 @@ const make: MakePanel = ({ uuid }) => {
   const bar = el("div", { id: "talk-bar", hidden: true }, el("div", { "aria-live": "polite" }, current), finish, next);
   const doubts = el("div", { id: "talk-doubts", role: "status" });
   const prompt = new TalkPrompt(uuid, showChanged, () => find("#name").focus());
-  // The prompt comes after the bar, so that Next talk does not move from under a finger.
-  find("#console").before(bar, prompt.root, doubts, failure);
+  const waiting = new WaitingList(uuid, () => find("#name").focus());
+  // What appears by itself comes after the bar, so that Next talk does not move from under a finger.
+  find("#console").before(bar, prompt.root, doubts, waiting.root, failure);
 
   const add = button("talkedit.add", { id: "add-talk" }, (p) => editTalk(p.talks, undefined, saver(p)));
   const importButton = button("talkedit.import", { id: "import-talks" }, async () => {
@@ -110,8 +112,10 @@ const make: MakePanel = ({ uuid }) => {
     );
   }
 
-  function draw(p: Program): void {
-    program = p;
+  function draw(stored: Program): void {
+    program = stored;
+    const p = withBreaks(stored);
+    if (p.revision > 0) waiting.start();
     const focused = document.activeElement;
     bar.hidden = p.talks.length === 0;
     finish.hidden = !p.now;

@@ -4,6 +4,7 @@ import { openDialog } from "../dialog.ts";
 import { el } from "../dom.ts";
 import { Mistake, onSubmit } from "../form.ts";
 import { row, text } from "../studio/panel.ts";
+import { isRefused } from "./view.ts";
 
 const minute = 60_000; // ms
 
@@ -22,6 +23,8 @@ export function editTalk(talks: Talk[], talk: Talk | undefined, save: (talks: Ta
   const minutes = el("input", { name: "minutes", type: "number", required: true, min: "0", max: "14400" });
   minutes.valueAsNumber = model ? Math.round((Date.parse(model.end) - Date.parse(model.start)) / minute) : 30;
   const doNotRecord = el("input", { name: "doNotRecord", type: "checkbox", checked: talk?.doNotRecord });
+  // The server stores a break with the same flag, and tells it from a refusal by its title.
+  const isBreak = talk?.doNotRecord && !isRefused(talk);
   const submit = text("button", "form.save", { type: "submit", class: "button strong" });
   const remove = talk && text("button", "talkedit.remove", { type: "submit", class: "button danger" });
   const form = el(
@@ -32,7 +35,9 @@ export function editTalk(talks: Talk[], talk: Talk | undefined, save: (talks: Ta
     row("talkedit.abstract", abstract),
     row("talkedit.start", start),
     row("talkedit.minutes", minutes),
-    row("talkedit.doNotRecord", doNotRecord, "talkedit.doNotRecord.hint"),
+    isBreak
+      ? row("talkedit.break", doNotRecord, "talkedit.break.hint")
+      : row("talkedit.doNotRecord", doNotRecord, "talkedit.doNotRecord.hint"),
     el("div", { class: "form-actions" }, submit, remove),
   );
   onSubmit(form, {

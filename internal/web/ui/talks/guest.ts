@@ -6,7 +6,7 @@ import { language } from "../i18n.ts";
 import type { Player } from "../player/player.ts";
 import { hasEnded, isOnAir, nextTalk } from "../rooms/state.ts";
 import { text } from "../studio/text.ts";
-import { listByDay, nowAndNext } from "./view.ts";
+import { listByDay, nowAndNext, withBreaks } from "./view.ts";
 
 const pollInterval = 10_000; // ms
 /** How long the first pushed state may take. */
@@ -45,7 +45,7 @@ export function showTalks(
     interval = count === 0 ? idleInterval : pollInterval;
     refill(current, [upcoming, language()], () => nowAndNext(null, upcoming));
     if (!details.open) return;
-    const { talks, replays } = await getProgram(stream, token);
+    const { talks, replays } = withBreaks(await getProgram(stream, token));
     refill(list, [talks, replays, running, language()], () =>
       listByDay(talks, running, (talk) =>
         replays

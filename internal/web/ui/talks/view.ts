@@ -1,6 +1,6 @@
 // Elements that the studio and the watch page share.
 import type { TalkSummary } from "../api/lives.ts";
-import type { Talk } from "../api/talks.ts";
+import type { Program, Talk } from "../api/talks.ts";
 import { el } from "../dom.ts";
 import { dateLocale, day, time } from "../i18n.ts";
 import { text } from "../studio/text.ts";
@@ -9,13 +9,23 @@ import "../words/talks.ts";
 export const startOf = (talk: TalkSummary) =>
   new Date(talk.start).toLocaleTimeString(dateLocale(), { timeStyle: "short" });
 
+/** Reports whether a talk's speaker has refused a recording. */
+export const isRefused = (talk: Pick<TalkSummary, "doNotRecord" | "break">) => talk.doNotRecord && !talk.break;
+
+/** Returns a copy of a program in which each break says that it is one. It is for display, and cannot be saved. */
+export function withBreaks(program: Program): Program {
+  const { talks, now, next, breaks } = program;
+  const mark = (talk: Talk) => ({ ...talk, break: breaks.includes(talk.id) });
+  return { ...program, talks: talks.map(mark), now: now && mark(now), next: next && mark(next) };
+}
+
 export function describeTalk(talk: TalkSummary, start = startOf(talk)): HTMLElement {
   return el(
     "div",
     { class: "talk" },
     el("strong", { dir: "auto" }, talk.title),
     el("span", { class: "hint" }, [start, talk.speakers].filter(Boolean).join(" · ")),
-    talk.doNotRecord && text("span", "talks.unrecorded", { class: "badge" }),
+    isRefused(talk) && text("span", "talks.unrecorded", { class: "badge" }),
   );
 }
 

@@ -2,6 +2,7 @@
 import { find } from "../dom.ts";
 import { day } from "../i18n.ts";
 import { whileSeen } from "../pages/common.ts";
+import { WaitingList } from "../review/list.ts";
 import { ApplyBar } from "./apply.ts";
 import { Days, loadLatest } from "./days.ts";
 import { Draft } from "./draft.ts";
@@ -52,6 +53,14 @@ export async function startEditor(ref: string): Promise<Draft> {
   draft.addEventListener("change", draw);
   document.addEventListener("shoal:language", draw);
   draft.select(linkedPiece(draft) ?? firstToCheck(draft));
+
+  const waiting = new WaitingList(
+    draft.timeline.stream,
+    () => find("#next-part").focus(),
+    () => void refresh(),
+  );
+  find("#refusals").after(waiting.root);
+  if (draft.timeline.talks.length > 0) waiting.start();
 
   const isRecording = () => draft.timeline.parts.some((part) => part.locked === "recording");
   const followRecording = async () => {

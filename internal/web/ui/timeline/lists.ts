@@ -5,6 +5,7 @@ import { privacyWords } from "../choices.ts";
 import { el, find, refill } from "../dom.ts";
 import { figures } from "../duration.ts";
 import { type Key, language, time } from "../i18n.ts";
+import { markBadge } from "../review/mark.ts";
 import { text } from "../studio/text.ts";
 import "../words/talks.ts";
 import type { Draft } from "./draft.ts";
@@ -62,7 +63,7 @@ function badgesOf(draft: Draft, piece: Piece): (HTMLElement | false)[] {
   return [
     badge(privacyWords[part.privacy as Privacy]),
     Boolean(part.trim) && badge("timeline.trimmed"),
-    refused || (part.unrecorded.length > 0 && badge("timeline.refused.maybe", "bad")),
+    ...(refused ? [refused] : markBadge(part)),
   ];
 }
 

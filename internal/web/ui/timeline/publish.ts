@@ -1,7 +1,6 @@
 // Publishes the private replays of talks in one step.
 import { type Privacy, privacy } from "../api/lives.ts";
 import type { Part } from "../api/timeline.ts";
-import { changeVideo } from "../api/videos.ts";
 import { PrivacyChoice } from "../choices.ts";
 import { button } from "../controls.ts";
 import { openDialog } from "../dialog.ts";
@@ -9,6 +8,7 @@ import { el, find } from "../dom.ts";
 import { reportFailure } from "../failure-notice.ts";
 import { Mistake, onSubmit } from "../form.ts";
 import { count, type Key } from "../i18n.ts";
+import { changeOrAsk } from "../review/ask.ts";
 import { text } from "../studio/text.ts";
 import type { Draft } from "./draft.ts";
 
@@ -59,7 +59,7 @@ export class Publisher {
     const change = { privacy: who.value, ...(videoPasswords && { videoPasswords }) };
     try {
       for (const box of chosen) {
-        await changeVideo(box.value, change);
+        await changeOrAsk({ uuid: box.value, name: box.labels?.[0]?.textContent ?? "" }, change);
         box.disabled = true;
       }
     } finally {
