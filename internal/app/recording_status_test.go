@@ -126,7 +126,8 @@ func (s *radioSource) sendMuted(length time.Duration) {
 	step := media.TicksToDuration(s.samples, uint32(s.rate))
 	for range length / step {
 		time.Sleep(step)
-		p := ingest.Packet{Kind: media.Audio, Timescale: uint32(s.rate), DTS: s.ticks, PTS: s.ticks, Data: make([]byte, 8), Arrival: time.Now()}
+		p := ingest.Packet{Kind: media.Audio, Timescale: uint32(s.rate), DTS: s.ticks, PTS: s.ticks, Arrival: time.Now()}
+		p.Data = make([]byte, 8)
 		assert.NoError(s.radio, s.Packet(p))
 		s.ticks += s.samples
 	}

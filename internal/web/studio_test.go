@@ -209,6 +209,7 @@ func TestStudio(t *testing.T) {
 		submit(p, "#break-form")
 		p.Wait(waitTimeout, statusLine("You are on a break. Viewers see")+` && !document.querySelector('#preview-private').hidden`)
 		s.root.get(shown).expect(object{"state": "interrupted", "onBreak": true, "breakMessage": "Back at <b>nine</b>"})
+		p.Wait(waitTimeout, contains("#recording-state", "Recording is paused for the break."))
 		p.Click("#resume")
 		p.Wait(waitTimeout, statusLine("You are live"))
 		s.root.get("/videos/live/" + uuid + "/sessions").expect(object{"total": 1})

@@ -110,7 +110,9 @@ func TestTakeoverWithoutProgramRecords(t *testing.T) {
 		time.Sleep(5 * time.Second)
 		before, _ := shadow.process.lives.Get(id)
 		time.Sleep(5 * time.Second)
-		if after, _ := shadow.process.lives.Get(id); after.Recording.Err != nil || after.Recording.Duration <= before.Recording.Duration {
+		after, _ := shadow.process.lives.Get(id)
+		assert.NoError(t, after.Recording.Err)
+		if after.Recording.Duration <= before.Recording.Duration {
 			t.Errorf("the recording has gone from %+v to %+v", before.Recording, after.Recording)
 		}
 	})

@@ -129,7 +129,10 @@ func (h *Holds) Inherit(ctx context.Context, id media.LiveID, first uint64) {
 		return
 	}
 	isFounded, err := h.isFounded(ctx, id, &hold{})
-	if isFounded || err != nil { // after an error the flags count, until Starter.Run has read the program
+	if err != nil {
+		isFounded = true // the flags count until Starter.Run has read the program
+	}
+	if isFounded {
 		h.add(id, nil, first-1) // the talk is unknown, and any mark from first on ends the hold
 	}
 }
