@@ -311,15 +311,26 @@ func (f *fixtureNode) addConference() {
 	f.postCaption(captionURL, "Welcome.")
 	f.awaitRecorded(room, 6)
 	f.call("presenter", "PUT "+now, `{"talk": "secret"}`)
+	f.publishNeighbor(room)
 	f.awaitTalks(room, "two")
 	f.sleep(3 * time.Second)
 	f.call("presenter", "PUT "+now, `{"talk": "three"}`)
 	f.sleep(cutMargin + 4*time.Second)
 	end()
+	f.publishNeighbor(room)
 	replays := f.awaitTalks(room, "two", "three")
 	f.ids["opening"], f.ids["closing"] = replays[0].UUID, replays[1].UUID
 	f.savedCaptions(f.ids["opening"])
 	f.call("presenter", "PUT "+now, `{"talk": ""}`) // Finish talk
+}
+
+// publishNeighbor reviews the replay next to an unrecorded talk. Releases before 0.8.0 publish it at once.
+func (h *site) publishNeighbor(room string) {
+	h.Helper()
+	err := h.Call(waitContext(h.T), http.MethodGet, "/api/v1/shoal/reviews", nil, nil)
+	if !hasStatus(err, http.StatusNotFound) {
+		h.publishWaiting(room, 1)
+	}
 }
 
 // addMusic has a station play a track from the library, and takes it off the air again.

@@ -58,6 +58,7 @@ func TestCompatGenerateVenue(t *testing.T) {
 	twoEnd := time.Now()
 	h.mustCall(http.MethodPut, mainHallNow, map[string]any{"talk": "secret"}, nil)
 	mainHallSecret := time.Now()
+	h.publishNeighbor(mainHall.UUID)
 	logInAsRoot(t, u.server).awaitTalks(mainHall.UUID, "two")
 	h.sleep(3 * time.Second) // the server copies the replay
 

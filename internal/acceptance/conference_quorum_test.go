@@ -63,6 +63,7 @@ func TestTalkAfterUnrecordedWithoutQuorum(t *testing.T) {
 	h.awaitRecorded(v.UUID, 5)
 	h.mustCall(http.MethodPut, route, map[string]any{"talk": "secret"}, nil)
 	secretStart := int(sent.Load())
+	h.publishWaiting(v.UUID, 1)
 	h.awaitTalks(v.UUID, "two")
 	c.kill(1)
 	c.kill(2)
@@ -76,6 +77,7 @@ func TestTalkAfterUnrecordedWithoutQuorum(t *testing.T) {
 	h.awaitRecorded(v.UUID, 3)
 	end := int(sent.Load())
 	h.mustCall(http.MethodPost, "/api/v1/shoal/studio/"+v.UUID+"/end", nil, nil)
+	h.publishWaiting(v.UUID, 1)
 	replays := h.awaitTalks(v.UUID, "two", "three")
 	c.awaitConverged()
 

@@ -24,10 +24,16 @@ type talkReplay struct {
 }
 
 // saveTalks gives a room a program with an unrecorded third talk, and returns the program's path.
+// The replays of "two" and "three" wait for a review.
 func (h *site) saveTalks(room string) string {
+	return h.saveNamedTalks(room, "one", "two", "secret", "three")
+}
+
+// saveNamedTalks is like saveTalks for any talks. Only one named "secret" is unrecorded.
+func (h *site) saveNamedTalks(room string, ids ...string) string {
 	route := "/api/v1/shoal/lives/" + room + "/talks"
 	var program []map[string]any
-	for i, id := range []string{"one", "two", "secret", "three"} {
+	for i, id := range ids {
 		start := time.Date(2030, 5, 17, i, 0, 0, 0, time.UTC)
 		program = append(program, map[string]any{"id": id, "title": id, "start": start, "end": start.Add(time.Hour), "doNotRecord": id == "secret"})
 	}
@@ -46,20 +52,26 @@ func (h *site) awaitTalks(room string, names ...string) []talkReplay {
 	return program.Replays
 }
 
-// publishWaiting waits until a room has the given number of reviews, and publishes those replays as they are.
-func (h *site) publishWaiting(room string, count int) {
+type waitingReplay struct {
+	Video   struct{ UUID, Name string }
+	Version string
+}
+
+// awaitReviews waits until the given number of a room's replays wait for a review.
+func (h *site) awaitReviews(room string, count int) []waitingReplay {
 	h.Helper()
-	var list struct {
-		Reviews []struct {
-			Video   struct{ UUID string }
-			Version string
-		}
-	}
+	var list struct{ Reviews []waitingReplay }
 	h.waitFor(fmt.Sprint(count, " reviews"), func() bool {
 		h.mustCall(http.MethodGet, "/api/v1/shoal/reviews?room="+room, nil, &list)
 		return len(list.Reviews) == count
 	})
-	for _, r := range list.Reviews {
+	return list.Reviews
+}
+
+// publishWaiting publishes the replays of awaitReviews as they are.
+func (h *site) publishWaiting(room string, count int) {
+	h.Helper()
+	for _, r := range h.awaitReviews(room, count) {
 		h.mustCall(http.MethodPost, "/api/v1/shoal/videos/"+r.Video.UUID+"/review", map[string]any{"version": r.Version, "publish": true}, nil)
 	}
 }

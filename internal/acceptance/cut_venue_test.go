@@ -20,7 +20,7 @@ func TestMoveCutWithBoardOff(t *testing.T) {
 	parallelHeavy(t, 2*time.Minute)
 	v := newVenueStudio(t)
 	room, in := v.hall.createLive("Main hall", map[string]any{"absenceTimeout": 900})
-	now := v.hall.saveTalks(room.UUID) + "/now"
+	now := v.hall.saveNamedTalks(room.UUID, "one", "two") + "/now"
 	v.hall.mustCall(http.MethodPut, now, map[string]any{"talk": "one"}, nil)
 	stop, _ := v.encode(in.Key)
 	v.hall.awaitRecorded(room.UUID, 8)

@@ -246,6 +246,7 @@ func TestRecordedLanguage(t *testing.T) {
 	h.awaitInterpreterRecorded(room.UUID)
 	time.Sleep(4 * time.Second)
 	h.mustCall(http.MethodPost, "/api/v1/shoal/studio/"+room.UUID+"/end", nil, nil)
+	h.publishWaiting(room.UUID, 2)
 	replays := h.awaitTalks(room.UUID, "one", "three")
 
 	first, last := replays[0].UUID, replays[1].UUID

@@ -69,8 +69,11 @@ func TestDayWithoutServer(t *testing.T) {
 	d.checkMainHall(recorded)
 
 	d.net.Heal()
-	d.world.awaitTalks(d.mainHall, "one", "two", "three")
+	d.world.awaitTalks(d.mainHall, "one", "two")
 	d.world.awaitTalks(d.workshop, "four")
+	if waiting := d.world.awaitReviews(d.mainHall, 1)[0].Video.Name; waiting != "three" {
+		t.Errorf("on the server, %s waits for a review, want three", waiting)
+	}
 	d.world.awaitVideo(d.concert, "private and live", func(v video) bool { return onAir(v) && v.Privacy.ID == 3 })
 	d.checkServerHas(recorded)
 	if got := d.world.video(trimmed.UUID).Duration; got != trimmed.Duration {
@@ -87,14 +90,8 @@ func TestDayWithoutServer(t *testing.T) {
 func TestTalksAcrossOutage(t *testing.T) {
 	parallel(t, time.Minute)
 	d := newOfflineDay(t, newPairedVenue(t, "--broadcast.grace", "100ms"))
-	talks := "/api/v1/shoal/lives/" + d.mainHall + "/talks"
-	var program []map[string]any
-	for i, id := range []string{"early", "one", "two"} {
-		start := time.Date(2030, 5, 17, i, 0, 0, 0, time.UTC)
-		program = append(program, map[string]any{"id": id, "title": id, "start": start, "end": start.Add(time.Hour)})
-	}
+	talks := d.hall.saveNamedTalks(d.mainHall, "early", "one", "two")
 	start := func(talk string) { d.hall.mustCall(http.MethodPut, talks+"/now", map[string]any{"talk": talk}, nil) }
-	d.hall.mustCall(http.MethodPut, talks, map[string]any{"talks": program}, nil)
 	start("early")
 	d.publish(d.mainHall)
 	d.hall.awaitRecorded(d.mainHall, 3)
@@ -238,7 +235,8 @@ func (d *offlineDay) end() {
 	d.crew.Wait(waitTimeout, `document.querySelector("#summary a[href^='/w/']")?.checkVisibility()`)
 }
 
-// runMainHall gives a stream that the server knows a program with an unrecorded talk.
+// runMainHall gives a stream that the server knows a program with an unrecorded talk. The crew reviews
+// the talk before that one, and leaves the talk after it waiting.
 func (d *offlineDay) runMainHall() {
 	d.hall.saveTalks(d.mainHall)
 	captions := d.hall.captionURL(d.mainHall)
@@ -256,6 +254,7 @@ func (d *offlineDay) runMainHall() {
 	d.crew.press("#next-talk")
 	d.crew.awaitText("#talk-bar .talk-now", "secret")
 	d.secret.from = int(sent.Load())
+	d.hall.publishWaiting(d.mainHall, 1)
 	d.hall.awaitTalks(d.mainHall, "one", "two")
 	d.hall.awaitNewSegment(d.mainHall)
 	d.secret.to = int(sent.Load())
@@ -264,7 +263,7 @@ func (d *offlineDay) runMainHall() {
 	d.hall.awaitRecorded(d.mainHall, 3)
 	d.lastFrame = int(sent.Load())
 	d.end()
-	d.hall.awaitTalks(d.mainHall, "one", "two", "three")
+	d.hall.awaitReviews(d.mainHall, 1)
 }
 
 // deleteMistake broadcasts a public stream that the server knows, and deletes it.
@@ -301,7 +300,7 @@ func (d *offlineDay) runWorkshop() {
 
 // editReplays trims, watches and downloads the first talk, and returns it.
 func (d *offlineDay) editReplays() video {
-	talk := d.hall.video(d.hall.awaitTalks(d.mainHall, "one", "two", "three")[0].UUID)
+	talk := d.hall.video(d.hall.awaitTalks(d.mainHall, "one", "two")[0].UUID)
 	d.hall.savedCaptions(talk.UUID)
 	d.crew.Goto(d.board.URL("/my/videos/" + talk.UUID))
 	d.crew.press("#trim-editor summary")

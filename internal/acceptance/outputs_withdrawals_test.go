@@ -347,6 +347,17 @@ var recordingWithdrawals = []*withdrawal{
 		keepsPlaylists: true,
 	},
 	{
+		name:           "do not record the next talk",
+		declarations:   []string{"command talks.replays.suspect", "command talks.suspicion.restore"},
+		phases:         onlyOnAir,
+		hides:          allMedia,
+		from:           recorded,
+		prepare:        startFirstOfTwoTalks,
+		apply:          func(s *subject) { s.saveProgram(s.uuid, s.talk(false), s.secondTalk(true)) },
+		worksOffline:   true,
+		keepsPlaylists: true,
+	},
+	{
 		name:         "move an unrecorded talk here",
 		declarations: []string{"command talks.talk.start", "command talks.refusals.change"},
 		phases:       onlyOnAir,
@@ -383,7 +394,7 @@ func publishOnlyShows(s *subject) {
 	s.call(http.MethodPut, "/shoal/lives/{uuid}/station", map[string]any{"name": s.name, "codec": "aac", "publish": "shows"}, nil)
 }
 
-// talk returns the subject's only talk.
+// talk returns the subject's first talk, which is usually its only one.
 func (s *subject) talk(doNotRecord bool) map[string]any {
 	start := time.Date(2030, 5, 17, 9, 0, 0, 0, time.UTC)
 	return map[string]any{
@@ -394,6 +405,11 @@ func (s *subject) talk(doNotRecord bool) map[string]any {
 		"end":         start.Add(time.Hour),
 		"doNotRecord": doNotRecord,
 	}
+}
+
+func (s *subject) secondTalk(doNotRecord bool) map[string]any {
+	start := s.talk(false)["end"].(time.Time)
+	return map[string]any{"id": "panel", "title": "Closed panel", "start": start, "end": start.Add(time.Hour), "doNotRecord": doNotRecord}
 }
 
 func (s *subject) saveProgram(room string, talks ...map[string]any) {
@@ -408,6 +424,11 @@ var startTalk = ownerSends(http.MethodPut, "/shoal/lives/{uuid}/talks/now", `{"t
 func startRecordedTalk(s *subject) {
 	s.saveProgram(s.uuid, s.talk(false))
 	startTalk(s)
+}
+
+func startFirstOfTwoTalks(s *subject) {
+	startRecordedTalk(s)
+	s.saveProgram(s.uuid, s.talk(false), s.secondTalk(false))
 }
 
 // moveUnrecordedTalk marks a talk in another room, imports a program that has it in this room, and

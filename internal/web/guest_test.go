@@ -177,6 +177,9 @@ func (e *guestEvent) checkAfterwards() {
 		e.test.Errorf("the room was last live at %v (%v), want %v or later", ended, err, beforeEnd)
 	}
 	e.anonymous.await("/videos?isLive=false&search=keynote", "total", 1)
+	// The workshop's first talk is next to the unrecorded one.
+	waiting := e.root.await("/shoal/reviews", "reviews.0.video.name", "What <video> can do").list("reviews")[0]
+	e.root.post("/shoal/videos/"+waiting.text("video.uuid")+"/review", object{"version": waiting.text("version"), "publish": true})
 	e.guest.Goto(e.URL + "/w/" + e.rooms[0].uuid)
 	e.await(contains("#since", "Last live"), contains("#talks a", "Watch replay"), "!"+visible("#language-button"))
 	e.audit("ended")

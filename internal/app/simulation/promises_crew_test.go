@@ -136,8 +136,7 @@ func (e *event) markTalk(st step) {
 }
 
 func (e *event) addUnrecordedTalk(st step) {
-	added := newTalk("added-"+e.nextTalk(unrecordedTalk), talksPerKind)
-	added.DoNotRecord = true
+	added := newTalk("added-"+e.nextTalk(unrecordedTalk), unrecordedTalk, talksPerKind)
 	e.refuseRecording(st.side, added.ID, func(all []talk) []talk { return append(all, added) })
 }
 
@@ -301,6 +300,34 @@ func (e *event) publishReplay(st step) {
 	if err != nil {
 		e.logf("nothing was published: %v", err)
 	}
+}
+
+// publishWaiting publishes the replays that wait for a review as they are, except those that the crew has
+// withdrawn. It reports whether there were any.
+func (e *event) publishWaiting() (published bool) {
+	var list struct {
+		Reviews []struct {
+			Video   struct{ UUID, Name string }
+			Version string
+		}
+	}
+	err := e.request(e.board, http.MethodGet, "/api/v1/shoal/reviews", nil, &list)
+	if statusOf(err) == http.StatusNotFound { // a release before 0.8.0
+		return false
+	}
+	assert.NoError(e.t, err)
+	for _, r := range list.Reviews {
+		if e.oracle.isWithdrawn(r.Video.UUID) {
+			continue
+		}
+		e.logf("review and publish %q (%s)", r.Video.Name, r.Video.UUID)
+		review := map[string]any{"version": r.Version, "publish": true}
+		// The replay may still be growing, and is then left waiting.
+		if e.request(e.board, http.MethodPost, "/api/v1/shoal/videos/"+r.Video.UUID+"/review", review, nil) == nil {
+			published = true
+		}
+	}
+	return published
 }
 
 // applyStorageLimit lets a tiny storage limit delete the replays, and then lifts it.

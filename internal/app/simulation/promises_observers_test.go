@@ -199,6 +199,9 @@ func (g *guest) readPages(ctx context.Context, uuid string) string {
 func (e *event) survey(m *machine) []video {
 	replays := e.list(m)
 	for _, r := range replays {
+		if r.MayContainRefusedTalk {
+			e.oracle.held[r.UUID] = true
+		}
 		version := replayVersion{side: m, uuid: r.UUID, duration: r.Duration}
 		if !e.surveyed[version] {
 			e.surveyed[version] = len(e.fetchReplay(m, r)) > 0

@@ -54,7 +54,8 @@ func (b breaches) add(what string, ids []frameID) {
 // a node keeps them.
 //
 //   - Nothing recorded is lost: what the owner could once play stays playable, unless the crew deletes
-//     that replay or sets a storage limit. Its copy stays, unless the crew withdraws the replay.
+//     that replay or sets a storage limit. Its copy stays, unless the crew withdraws the replay,
+//     or refuses a talk next to it.
 //   - Nothing withdrawn is published, and no withdrawal is refused.
 type oracle struct {
 	t           *testing.T
@@ -64,6 +65,7 @@ type oracle struct {
 	copied      map[frameID]bool // what the WebDAV folder has ever had
 	deleted     []string         // UUIDs
 	restricted  []string         // UUIDs
+	held        map[string]bool  // the replays that have waited for a review, by UUID
 	limitedAt   time.Time        // the storage limit may have taken what was sent before this time
 	reported    map[string]bool
 }
@@ -74,6 +76,7 @@ func newOracle(t *testing.T) *oracle {
 		replays:  map[string]map[frameID]bool{},
 		titles:   map[string]string{},
 		copied:   map[frameID]bool{},
+		held:     map[string]bool{},
 		reported: map[string]bool{},
 	}
 }
@@ -170,7 +173,7 @@ func (o *oracle) checkRecordings(playable map[frameID]bool, seen sighting) breac
 			if !playable[id] && id.sentAt().After(o.limitedAt) {
 				missing = append(missing, id)
 			}
-			if o.copied[id] && !seen.frames[folderCopies][id] && !o.isIn(o.restricted, id) {
+			if o.copied[id] && !seen.frames[folderCopies][id] && !o.isIn(o.restricted, id) && !o.held[uuid] {
 				uncopied = append(uncopied, id)
 			}
 		}
@@ -179,6 +182,17 @@ func (o *oracle) checkRecordings(playable map[frameID]bool, seen sighting) breac
 		broken.add("the copy of "+name+" is lost", uncopied)
 	}
 	return broken
+}
+
+// isWithdrawn reports whether the crew has deleted or restricted a replay, under any UUID.
+func (o *oracle) isWithdrawn(uuid string) bool {
+	withdrawn := slices.Concat(o.deleted, o.restricted)
+	for id := range o.replays[uuid] {
+		if o.isIn(withdrawn, id) {
+			return true
+		}
+	}
+	return slices.Contains(withdrawn, uuid)
 }
 
 // isIn reports whether one of the replays has had a frame.

@@ -169,7 +169,7 @@ func (e *event) fillQueue() {
 		fill(func() error {
 			return e.editProgram(e.board, spare, func(all []talk) []talk {
 				for len(all) < talks {
-					all = append(all, newTalk(rand.Text(), len(all)))
+					all = append(all, newTalk(rand.Text(), recordedTalk, len(all)))
 				}
 				for i := range changed {
 					all[i].Abstract = randomPunctuation(1900)

@@ -68,9 +68,9 @@ type talk struct {
 	Abstract    string    `json:"abstract,omitempty"`
 }
 
-func newTalk(id string, hour int) talk {
-	start := time.Date(2100, time.May, 17, hour, 0, 0, 0, time.UTC)
-	return talk{ID: id, Title: id, Start: start, End: start.Add(time.Hour)}
+func newTalk(id string, kind talkKind, number int) talk {
+	start := talkStart(kind, number)
+	return talk{ID: id, Title: id, Start: start, End: start.Add(time.Hour), DoNotRecord: kind == unrecordedTalk}
 }
 
 func (s *stream) settingPath(name string) string { return "/api/v1/shoal/lives/" + s.uuid + "/" + name }
@@ -114,9 +114,9 @@ func (e *event) prepareStage() {
 	e.stage = stage{room: e.createStream(nil), concert: e.createStream(nil), camera: e.createStream(nil)}
 	assert.NoError(e.t, e.editProgram(e.board, e.room, func([]talk) (all []talk) {
 		for number := range talksPerKind {
-			secret := newTalk(talkID(unrecordedTalk, number), number)
-			secret.DoNotRecord = true
-			all = append(all, newTalk(talkID(recordedTalk, number), number), secret)
+			for _, kind := range []talkKind{recordedTalk, unrecordedTalk} {
+				all = append(all, newTalk(talkID(kind, number), kind, number))
+			}
 		}
 		return all
 	}))

@@ -71,6 +71,9 @@ func (e *event) play(ep episode) {
 	e.tryWithdrawn()
 	e.endBroadcast(e.room)
 	e.settle()
+	if e.publishWaiting() {
+		e.watch(reactionTime)
+	}
 }
 
 func (e *event) perform(moves []move) {

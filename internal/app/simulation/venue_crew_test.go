@@ -50,6 +50,8 @@ type video struct {
 	Duration int // in seconds
 	Privacy  struct{ ID audience }
 	frames   []frameID
+
+	MayContainRefusedTalk bool
 }
 
 // call sends a request as the crew, and logs a refusal or a slow reply.
@@ -124,20 +126,27 @@ func talkID(kind talkKind, number int) string {
 	return fmt.Sprint(kind, "-", number%talksPerKind)
 }
 
+// talkStart plans the unrecorded talks for another day. Otherwise every replay would be next to one, and
+// no guest could get any.
+func talkStart(kind talkKind, number int) time.Time {
+	start := time.Date(2100, time.May, 17, number, 0, 0, 0, time.UTC)
+	if kind == unrecordedTalk {
+		return start.AddDate(0, 0, 2)
+	}
+	return start
+}
+
 func (s *stream) program() (talks []map[string]any) {
-	start := time.Date(2100, time.May, 17, 9, 0, 0, 0, time.UTC)
 	for number := range talksPerKind {
 		for _, kind := range []talkKind{recordedTalk, unrecordedTalk} {
-			id := talkID(kind, number)
-			end := start.Add(time.Hour)
+			id, start := talkID(kind, number), talkStart(kind, number)
 			talks = append(talks, map[string]any{
 				"id":          id,
 				"title":       id + " in " + s.name,
 				"start":       start,
-				"end":         end,
+				"end":         start.Add(time.Hour),
 				"doNotRecord": kind == unrecordedTalk,
 			})
-			start = end
 		}
 	}
 	return talks
