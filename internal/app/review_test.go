@@ -126,7 +126,7 @@ func TestReview(t *testing.T) {
 			r.call("POST", path, decision(w.Version, w.Trim.End-10_000), nil)
 		}
 		r.expectCode("POST", path, decision(w.Version, 0), "review_changed")
-		guestsGet("two")
+		guestsGet("doors", "two")
 		if reply := r.call("GET", "/api/v1/videos/"+video, "", nil); strings.Contains(reply, mark) || len(r.reviews()) > 0 {
 			t.Errorf("the review is not over: %s", reply)
 		}
@@ -138,6 +138,6 @@ func TestReview(t *testing.T) {
 			t.Error("the untrimmed replay does not wait")
 		}
 		r.call("PUT", "/api/v1/videos/"+video, `{"privacy": 1, "reviewed": true}`, nil)
-		guestsGet("two", "secret")
+		guestsGet("doors", "two", "secret")
 	})
 }

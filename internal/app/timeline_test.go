@@ -93,6 +93,8 @@ func TestTimeline(t *testing.T) {
 				r.call("PUT", "/api/v1/videos/"+p.Video, `{"privacy": 1}`, nil)
 			}
 		}
+		r.expect("Talk one[pause one pause] private[pause two pause] private[pause secret pause] private[pause three pause]")
+		r.publishWaiting()
 		all := r.expect("Talk one[pause one pause] Talk two[pause two pause] private[pause secret pause] Talk three[pause three pause]")
 		r.expectRewind("evening")
 

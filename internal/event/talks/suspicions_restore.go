@@ -15,7 +15,7 @@ import (
 func (s *Store) SuspicionWithdrawals() withdrawals.Kind {
 	return withdrawals.Content[restoreSuspicion]{
 		Info: withdrawals.Info{Name: "suspicion", Table: ReviewsTable, Commands: []string{
-			"talks.suspicion.restore", "catalog.video.update-reviewed", "review.finish",
+			"talks.replays.suspect", "talks.suspicion.restore", "catalog.video.update-reviewed", "review.finish",
 		}},
 		Additive: true,
 		List: withdrawals.Query(`SELECT x.recording || '/' || x.talk, x.recording,

@@ -141,24 +141,30 @@ func (n *node) sql(format string, args ...any) {
 }
 
 // give broadcasts an hour under a talk, or between talks, and returns the recording.
-func (n *node) give(talk string) string {
-	n.Helper()
+func (n *node) give(talk string) string { return n.end(n.begin(talk), talk) }
+
+func (n *node) begin(talk string) (session string) {
 	ctx := n.Context()
 	assert.NoError(n, n.talks.Start(ctx, &n.room, talks.Talk{ID: talk}, talks.Position{}))
 	begun, err := n.catalog.BeginSession(ctx, catalog.NewSession{Video: n.room.UUID, At: n.db.Now(), MaxLives: 1, MaxUser: 1})
 	assert.NoError(n, err)
+	return begun.UUID
+}
+
+func (n *node) end(recording, name string) string {
+	ctx := n.Context()
 	n.db.Advance(time.Hour)
-	session, err := n.talks.Session(ctx, begun.UUID)
+	session, err := n.talks.Session(ctx, recording)
 	assert.NoError(n, err)
 	withheld, err := n.talks.Withheld(ctx, session, talks.Recording{Length: time.Hour, End: n.db.Now()})
 	assert.NoError(n, err)
 	if withheld {
-		assert.NoError(n, n.catalog.WithholdReplay(ctx, begun.UUID))
+		assert.NoError(n, n.catalog.WithholdReplay(ctx, recording))
 	}
-	end := catalog.EndSession{UUID: begun.UUID, At: n.db.Now(), ReplayName: talk, Recording: &catalog.Recording{Duration: time.Hour, Bytes: 1}}
+	end := catalog.EndSession{UUID: recording, At: n.db.Now(), ReplayName: name, Recording: &catalog.Recording{Duration: time.Hour, Bytes: 1}}
 	_, err = n.catalog.EndSession(ctx, end)
 	assert.NoError(n, err)
-	return begun.UUID
+	return recording
 }
 
 // refuse sets or clears a talk's Do not record.

@@ -220,6 +220,24 @@ func TestTalkRecordedWithoutTheLine(t *testing.T) {
 	}
 }
 
+func TestLineFailsDuringTheTalk(t *testing.T) {
+	server := newServer(t, fsmtest.New(t, register))
+	one := server.begin("one")
+	board, reconnect := server.cutOffBoard()
+	board.end(one, "one")
+	assert.NoError(t, board.finish(board.look(one).endingAt(59*time.Minute)))
+
+	// The server makes a replay of its own from what it has.
+	partial := &catalog.Recording{Duration: 10 * time.Minute, Bytes: 1}
+	_, err := server.catalog.EndSession(t.Context(),
+		catalog.EndSession{UUID: one, At: day.Add(partial.Duration), UnreachableNode: "board", Recording: partial})
+	assert.NoError(t, err)
+	assert.NoError(t, server.talks.Screen(t.Context(), server.room.ID, server.db.Now()))
+	server.expect(one, "private 10 marked waits end")
+	reconnect()
+	server.expect(one, "public 59")
+}
+
 func TestRestore(t *testing.T) { restoreOlderState(t, fsmtest.New(t, register)) }
 
 func restoreOlderState(t *testing.T, db *fsmtest.State) {

@@ -94,8 +94,7 @@ func (v *view) describe(e *entry, estimates []slot) Part {
 	hasOtherTalks := slices.ContainsFunc(estimates, func(s slot) bool { return s.talk != e.Talk && s.overlap(e.period()) > trim.MinGap })
 	// v.refused lists the breaks, and the talks that must not be recorded.
 	isRecordableTalk := e.Talk != "" && !slices.Contains(v.refused, e.Talk)
-	isSuspect := len(p.Unrecorded) > 0 || p.MayContainRefusedTalk
-	p.Publishable = e.Privacy == catalog.Private && isRecordableTalk && !isSuspect && !hasOtherTalks
+	p.Publishable = e.Privacy == catalog.Private && isRecordableTalk && len(p.Unrecorded) == 0 && !hasOtherTalks
 	return p
 }
 

@@ -203,13 +203,7 @@ func (v *view) unrecordedIn(e *entry, p Period, estimates []slot) []string {
 		}
 	}
 	found = slices.DeleteFunc(found, func(talk string) bool { return slices.Contains(e.Reviewed, talk) })
-	// A stored talk that has left the program still counts, but one that is no longer marked Do not
-	// record does not.
-	for _, talk := range e.Unrecorded {
-		if v.indexOf(talk) < 0 || v.isRefusal(talk) {
-			found = append(found, talk)
-		}
-	}
+	found = append(found, e.Unrecorded...)
 	slices.Sort(found)
 	return slices.Compact(found)
 }

@@ -36,11 +36,9 @@ func (a *recutting) readSuspected() ([]suspected, error) {
 	return all, nil
 }
 
-// applySuspicions stores those of the target with the given index, whose recording is session. If the edit
-// is outdated, nobody has seen what it does to the current sources, so no review counts.
-func (a *recutting) applySuspicions(index int, session string, isOutdated bool) error {
-	t := &a.Targets[index]
-	var all []talks.StoredSuspicion
+// inherited returns the suspicions that a target gets from its sources. If the edit is outdated, nobody
+// has seen what it does to the current sources, so no review counts.
+func (a *recutting) inherited(t *recutTarget, isOutdated bool) (all []talks.StoredSuspicion) {
 	for position, source := range t.From {
 		for _, s := range a.suspected[source].suspicions {
 			// A person who gives a refused talk its own part says that it is in no distant one.
@@ -57,7 +55,12 @@ func (a *recutting) applySuspicions(index int, session string, isOutdated bool) 
 			all = mergeSuspicion(all, s)
 		}
 	}
-	for _, talk := range t.Placement.Unrecorded {
+	return all
+}
+
+// withPlanned adds the talks that the planner of the edit has found in a target, which need a new review.
+func (a *recutting) withPlanned(all []talks.StoredSuspicion, index int) []talks.StoredSuspicion {
+	for _, talk := range a.Targets[index].Placement.Unrecorded {
 		i := slices.IndexFunc(all, func(s talks.StoredSuspicion) bool { return s.Talk == talk })
 		if i < 0 {
 			i, all = len(all), append(all, talks.StoredSuspicion{Suspicion: talks.Suspicion{Talk: talk, Edge: talks.Anywhere}})
@@ -72,6 +75,20 @@ func (a *recutting) applySuspicions(index int, session string, isOutdated bool) 
 		case own == index+1:
 			all[i].Edge = talks.AtEnd
 		}
+	}
+	return all
+}
+
+// applySuspicions stores those of the target with the given index, whose recording is session.
+func (a *recutting) applySuspicions(index int, session string, isOutdated bool) error {
+	t := &a.Targets[index]
+	all := a.withPlanned(a.inherited(t, isOutdated), index)
+	v, err := catalog.VideoOfRecordingTx(a.tx, session)
+	if err != nil {
+		return err
+	}
+	if v.Privacy != catalog.Private { // a lifted refusal must not hide a video
+		all = slices.DeleteFunc(all, func(s talks.StoredSuspicion) bool { return s.Lifted && !s.Reviewed })
 	}
 	if err := talks.ReplaceSuspicionsTx(a.tx, session, all); err != nil {
 		return err
