@@ -33,7 +33,7 @@ func (n *features) attachChecks() {
 	n.checks.Add(n.store.Checks()...)
 	n.checks.Add(n.replicas.Check())
 	n.checks.Add(n.replicas.BucketCheck(n.venue.IsHere))
-	n.checks.Add(n.retention.Check(), n.retention.ArchiveCheck())
+	n.checks.Add(n.retention.Check(), n.retention.TalksCheck(), n.retention.ArchiveCheck())
 	n.checks.Add(n.trims.Check(), n.recuts.Check())
 	n.checks.Add(n.backups.Check())
 	n.checks.Add(lifecycle.Outcomes{Catalog: n.catalog, Node: n.agent, Clock: n.cluster}.Checks()...)

@@ -40,6 +40,7 @@ var rootFaults = []fault{
 	{check: "disk", name: "disk is unplugged", reason: "disk_missing", flags: smallReserve, arrange: unpluggedDisk},
 	{check: "disk_space", name: "disk is nearly full", reason: "disk_low", flags: smallReserve, arrange: fullDisk(2 * reserveBytes)},
 	{check: "disk_space", name: "disk fills up", reason: "disk_full", flags: smallReserve, arrange: fullDisk(0)},
+	{check: "talk_space", name: "disk is nearly full", reason: "disk_filling", flags: smallReserve, arrange: fillingDiskInTalk},
 	{check: "database", name: "card fills up", reason: "disk_full", flags: smallReserve, arrange: fullCard},
 	{check: "database", name: "card freezes", reason: "data_disk_failed", flags: smallReserve, arrange: frozenCard},
 	{check: "past_recordings", name: "disk is gone at the end", reason: "recording_failed", flags: smallReserve, arrange: lostRecording},
@@ -131,6 +132,12 @@ func fullDisk(leftBytes int64) func(*checkSite) scene {
 		s.plugDisk()
 		return s.fillScene(s.disk, leftBytes)
 	}
+}
+
+func fillingDiskInTalk(s *checkSite) scene {
+	scene := fullDisk(2 * reserveBytes)(s)
+	scene.stream, _ = s.talkOnAir()
+	return scene
 }
 
 // moveToCard restarts the node with one disk for its data directory, and another for its recordings.

@@ -21,6 +21,8 @@ var shortGrace = []string{"--broadcast.grace", "1s"}
 // The faults of disks are among the rootFaults.
 var storageFaults = []fault{
 	{check: "quota", name: "quota is used up", reason: "quota_exceeded", flags: shortGrace, arrange: usedUpQuota},
+	{check: "quota", name: "quota is running out", reason: "quota_low", arrange: lowQuota},
+	{check: "saved_talks", name: "storage limit is too low", reason: "talks_at_risk", flags: shortGrace, arrange: talkOverLimit},
 	{check: "recovered_videos", name: "recording is unknown", reason: "videos_recovered", flags: shortGrace, arrange: unknownRecording},
 	{check: "episodes", name: "storage limit is too low", reason: "episodes_at_risk", flags: shortGrace, arrange: episodeOverLimit},
 	{check: "archive", name: "days do not fit", reason: "archive_too_large", arrange: archiveOverLimit},
@@ -58,17 +60,45 @@ func (s *checkSite) awaitSynced(stream string) {
 	})
 }
 
-// usedUpQuota starts a new broadcast after each change, because the quota applies at the start.
+func (s *checkSite) setQuota(bytes int) {
+	s.must("PUT", "/../users/1", fmt.Sprintf(`{"videoQuota":%d}`, bytes), nil)
+}
+
+// usedUpQuota starts a new broadcast, because the quota never stops a running recording.
 func usedUpQuota(s *checkSite) scene {
 	stream, key := s.newRecordedStream()
 	stop := s.broadcastOn(stream, key)
-	startWithQuota := func(bytes int) {
+	startOverQuota := func() {
 		stop()
 		eventually.True(s, "the broadcast has ended", func() bool { return s.isLive(stream) != nil })
-		s.must("PUT", "/../users/1", fmt.Sprintf(`{"videoQuota":%d}`, bytes), nil)
-		stop = s.broadcastOn(stream, key)
+		s.setQuota(0)
+		s.broadcastOn(stream, key)
 	}
-	return scene{stream: stream, breakIt: func() { startWithQuota(0) }, repair: func() { startWithQuota(-1) }}
+	return scene{stream: stream, breakIt: startOverQuota, repair: func() { s.setQuota(-1) }}
+}
+
+func lowQuota(s *checkSite) scene {
+	stream, _ := s.recordedOnAir()
+	return scene{stream: stream, breakIt: func() { s.setQuota(1 << 20) }, repair: func() { s.setQuota(-1) }}
+}
+
+// talkOnAir is like recordedOnAir, in a room whose only talk has been started.
+func (s *checkSite) talkOnAir() (stream string, stop func()) {
+	stream, key := s.newRecordedStream()
+	s.must("PUT", "/lives/"+stream+"/talks", "{"+programOf(`"id":"a","title":"Keynote"`)+"}", nil)
+	s.must("PUT", "/lives/"+stream+"/talks/now", `{"talk":"a"}`, nil)
+	return stream, s.broadcastOn(stream, key)
+}
+
+func talkOverLimit(s *checkSite) scene {
+	stream, stop := s.talkOnAir()
+	s.awaitSynced(stream)
+	stop()
+	eventually.True(s, "the broadcast has ended", func() bool { return s.isLive(stream) != nil })
+	return scene{
+		delay:   time.Minute, // the limits are enforced once a minute
+		breakIt: func() { s.limitReplays(1000) },
+	}
 }
 
 // unknownRecording copies a recording to a name that the catalog does not know.

@@ -115,6 +115,7 @@ func commands(version string) *state.Registry {
 	eventname.Register(reg)
 	replaylanguages.Register(reg)
 	catalog.RegisterDropouts(reg)
+	catalog.RegisterQuotas(reg)
 	aircheck.Register(reg)
 	review.Register(reg)
 	webhooks.RegisterReviews(reg)
@@ -149,7 +150,7 @@ var essentialCommands = []string{
 	"session.live.claim", "session.live.reserve", "session.live.release", "session.live.shadow", "catalog.live.reopen",
 	"catalog.session.begin", "catalog.session.end", "catalog.session.end-empty", "catalog.session.rollover",
 	"catalog.rehearsal.begin", "catalog.rehearsal.end", "streamconfig.assign",
-	"stations.plays.add", "stations.playout.save", "catalog.session.abandon",
+	"stations.plays.add", "stations.playout.save", "catalog.session.abandon", "catalog.session.resume-saving",
 	// Recording that work has ended, so that it is not repeated.
 	"catalog.upload.fail", "delivery.outcome.note", "webhooks.attempt",
 }

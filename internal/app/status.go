@@ -18,10 +18,13 @@ func (n *outputs) attachStreamMonitor(deadAir *deadair.Monitor) *streammon.Monit
 		Self:     n.agent.ID(),
 		Lives:    n.lives,
 		Catalog:  n.catalog,
+		Talks:    n.talks,
 		Replicas: n.replicas,
 		Proposer: n.cluster, // reports are not queued without quorum, so committed state has them all
 		Reader:   n.cluster,
 		DataDir:  n.cfg.Data,
+		Disk:     n.store.Disk,
+		Now:      n.cluster.Now,
 		Audience: func(id media.LiveID) (viewers, freezing int) {
 			return n.viewerCount(string(id)), n.statusBoard.Delivery(string(id), n.held.Delivery(id)).Freezing
 		},

@@ -8,7 +8,9 @@ import (
 	"shoal/ingest/station"
 	"shoal/internal/admin/bucketconfig"
 	"shoal/internal/catalog/branding"
+	"shoal/internal/catalog/offline"
 	"shoal/internal/live"
+	"shoal/internal/media"
 	"shoal/internal/network/forward"
 	"shoal/internal/network/uplink"
 	"shoal/internal/storage/blob"
@@ -98,9 +100,14 @@ func openStorage(ctx context.Context, id *identity) (_ *storage, err error) {
 func (n *storage) newRetention() *retention.Enforcer {
 	keepingCopies := publishing.RetentionCatalog{Catalog: n.catalog, Publications: n.publishing}
 	running := &retention.RunningRecordings{
-		Catalog: n.catalog, Store: n.store, Talks: n.talks, Trims: n.trims,
-		KeepsAllReplays: func(ctx context.Context, stream string) (bool, error) {
-			return replay.KeepsAll(n.settings, n.later.lives.Get())(ctx, stream)
+		Catalog: n.catalog, Store: n.store, State: n.queue, Talks: n.talks, Trims: n.trims, Policy: replay.DiskPolicy(n.settings),
+		IsLocal: func(stream string) bool {
+			lives := n.later.lives.Get()
+			return lives != nil && lives.IsLocal(media.LiveID(stream))
+		},
+		DeleteProvisional: func(ctx context.Context, video string) error {
+			_, err := n.catalog.DeleteVideo(offline.Essential(ctx), video)
+			return err
 		},
 	}
 	ages := retention.Clock{Now: n.cluster.Now, Ages: n.openAges("replay-ages.json"), Warnings: n.openAges("warning-ages.json")}

@@ -106,6 +106,13 @@ func (c *rollOver) Declare() effect.Declaration {
 	}}
 }
 
+func (c *resumeSaving) Declare() effect.Declaration {
+	return effect.Declaration{Subject: effect.Session, Withdraws: effect.Never, Offline: &effect.Offline{
+		Target:    effect.Target{Session: c.Session},
+		Automatic: true,
+	}}
+}
+
 func (c *withholdReplay) Declare() effect.Declaration {
 	return effect.Declaration{Subject: effect.Session, Withdraws: effect.Always, Offline: &effect.Offline{
 		Target:    effect.Target{Session: c.Session},

@@ -32,7 +32,7 @@ type ReplayFault string
 // The faults of a replay.
 const (
 	NoFault              ReplayFault = ""
-	FaultQuota           ReplayFault = "quota"            // the owner's quota was used up at the start
+	FaultQuota           ReplayFault = "quota"            // the owner's quota was used up throughout
 	FaultDisk            ReplayFault = "disk"             // media could not be written or finalized
 	FaultEncoderRejected ReplayFault = "encoder-rejected" // the server disconnected the last encoder
 	FaultUntracked       ReplayFault = "untracked"        // the catalog missed the session's real end

@@ -29,9 +29,12 @@ const releasedOutcomes = `(SELECT uuid AS session,
 		ELSE 'encoder-rejected'
 	END AS fault FROM session)`
 
+// IsOverQuota reports whether the session gets no replay only because of its owner's quota. See ResumeSaving.
+func (s *Session) IsOverQuota() bool { return s.Error == storedQuotaError }
+
 // ErrorMessage returns s.Error as it is shown to users.
 func (s *Session) ErrorMessage() string {
-	if s.Error == storedQuotaError {
+	if s.IsOverQuota() {
 		return ErrQuota.Text
 	}
 	return s.Error

@@ -1,6 +1,6 @@
 // Package replay records broadcasts for replay and rewind. It also recovers recordings that were
 // left unfinished by a crash or a failover. Its Recorder runs one recorder.Recorder for each
-// broadcast. Length and KeepsAll read a stream's replay settings.
+// broadcast. Length and DiskPolicy read a stream's replay settings.
 package replay
 
 import (

@@ -6,8 +6,8 @@ import (
 
 	"shoal/internal/api"
 	"shoal/internal/catalog/streamconfig"
-	"shoal/internal/live/broadcast"
 	"shoal/internal/media"
+	"shoal/internal/storage/retention"
 )
 
 const settingName = "rollover"
@@ -16,7 +16,9 @@ const settingName = "rollover"
 // broadcast, publishes it as a replay, and starts a new recording.
 type setting struct {
 	Minutes int64 `json:"minutes" narrow:"none" rule:"min=0,max=1440" doc:"Length of each replay. 0 selects the default: 6 hours, or 24 for a one-time stream."`
-	KeepAll bool  `json:"keepAll" narrow:"none" doc:"Pause recording when the disk is full, instead of deleting the oldest replays of a continuous broadcast."`
+	KeepAll bool  `json:"keepAll" narrow:"none" doc:"Delete nothing when the disk is full, not even a station's music or the time between talks. Recording then pauses."`
+
+	DeleteOldest bool `json:"deleteOldest,omitempty" narrow:"none" doc:"Delete the oldest replays of a broadcast of over 24 hours when the disk is full. Ignored with keepAll."`
 }
 
 // Declaration declares the setting to the settings store. The tag narrow:"none" says that a field
@@ -41,14 +43,19 @@ func Length(settings *streamconfig.Store) func(context.Context, media.LiveID) (t
 	}
 }
 
-// KeepsAll returns a function that reports whether a stream's replays must be kept even when the
-// disk is full. Use the function as retention.RunningRecordings.KeepsAllReplays.
-func KeepsAll(settings *streamconfig.Store, lives *broadcast.Lives) func(context.Context, string) (bool, error) {
-	return func(ctx context.Context, id string) (bool, error) {
+// DiskPolicy returns a function that reads what a stream's owner has chosen for a full disk. Use the
+// function as retention.RunningRecordings.Policy.
+func DiskPolicy(settings *streamconfig.Store) func(context.Context, string) (retention.DiskPolicy, error) {
+	return func(ctx context.Context, id string) (retention.DiskPolicy, error) {
 		s, err := streamconfig.Get[setting](ctx, settings, media.LiveID(id), settingName)
-		// On any node but the stream's ingest node, the answer is always true. Deleting a replay
-		// removes it from every node, so a full disk on a backup node must not trigger the
-		// deletion.
-		return s != nil && s.KeepAll || !lives.IsLocal(media.LiveID(id)), err
+		switch {
+		case err != nil:
+			return retention.KeepAll, err
+		case s != nil && s.KeepAll:
+			return retention.KeepAll, nil
+		case s != nil && s.DeleteOldest:
+			return retention.DeleteOldest, nil
+		}
+		return retention.DeleteFiller, nil
 	}
 }

@@ -6,7 +6,6 @@ import (
 	"strings"
 	"time"
 
-	"shoal/internal/catalog"
 	"shoal/internal/live/broadcast"
 	"shoal/internal/live/deadair"
 	"shoal/internal/live/speech"
@@ -47,12 +46,6 @@ var (
 		EmailedSince: health.Release040,
 		EmailDelay:   time.Minute,
 	}
-	quotaExceeded = &health.Reason{
-		Code:         vitals.QuotaExceeded,
-		Audience:     health.Owners,
-		Page:         health.StudioPage,
-		EmailedSince: health.Release040,
-	}
 )
 
 // Checks report on each broadcast and rehearsal that is open on this node: its source, its way to the
@@ -65,7 +58,8 @@ func (m *Monitor) Checks() []health.Check {
 		check(sourceCheck, m.observeSources, SourceLost, DeadAir, streamFailing),
 		check("internet", m.observeInternet, uplinkPoor),
 		check("playback", m.observePlayback, streamFailing),
-		check("quota", m.observeQuotas, quotaExceeded),
+		check("quota", m.observeQuotas, quotaExceeded, quotaLow),
+		check("talk_space", m.observeTalkSpace, diskFilling),
 	}
 }
 
@@ -205,21 +199,6 @@ func (m *Monitor) observePlayback(context.Context) ([]health.Result, error) {
 			r := resultOf(string(s.ID), streamFailing, f)
 			r.Quiet = true // the cause may be the viewers' own connections
 			results = append(results, r)
-		}
-	}
-	return results, nil
-}
-
-// observeQuotas reports the broadcasts that get no replay because of their owner's quota.
-func (m *Monitor) observeQuotas(ctx context.Context) ([]health.Result, error) {
-	var results []health.Result
-	for _, s := range m.broadcasts() {
-		outcome, err := m.o.Catalog.Outcome(ctx, s.Session)
-		if catalog.IgnoreNotFound(err) != nil {
-			return nil, err
-		}
-		if outcome.Fault == catalog.FaultQuota {
-			results = append(results, quotaExceeded.Broken(string(s.ID), ""))
 		}
 	}
 	return results, nil

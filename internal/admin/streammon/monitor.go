@@ -14,12 +14,14 @@ import (
 	"shoal/cluster/agent"
 	"shoal/cluster/state"
 	"shoal/internal/catalog"
+	"shoal/internal/event/talks"
 	"shoal/internal/live/broadcast"
 	"shoal/internal/live/deadair"
 	"shoal/internal/live/vitals"
 	"shoal/internal/media"
 	"shoal/internal/network/nodes"
 	"shoal/internal/network/uplink"
+	"shoal/internal/storage/blob"
 	"shoal/internal/storage/replica"
 	"shoal/internal/sys/retry"
 	"shoal/relay/peer"
@@ -36,10 +38,13 @@ type Options struct {
 	Self     string
 	Lives    *broadcast.Lives
 	Catalog  *catalog.Catalog
+	Talks    *talks.Store
 	Replicas *replica.Manager
 	Proposer state.Proposer
 	Reader   state.Reader
 	DataDir  string
+	Disk     func() blob.Disk
+	Now      func() time.Time // the cluster's time
 
 	// Audience counts a stream's viewers on all nodes.
 	Audience func(media.LiveID) (viewers, freezing int)
@@ -89,6 +94,7 @@ func (m *Monitor) Run(ctx context.Context) error {
 	var saving sync.WaitGroup
 	saving.Go(func() { // saving can wait for quorum, and the status must not
 		for range retry.Every(ctx, sampleInterval) {
+			m.resumeSaving(ctx)
 			m.problems.save(ctx)
 		}
 	})

@@ -71,6 +71,7 @@ func (v *venue) Propose(ctx context.Context, c state.Command) (any, error) {
 func (v *venue) restart() {
 	reg := state.NewRegistry()
 	registerEvent(reg)
+	catalog.RegisterQuotas(reg)
 	options := Options{
 		Node:     board{v.db, v},
 		Self:     v.name,

@@ -296,7 +296,7 @@ func (a *actor) commitRollover(ctx context.Context, r *splitRecording) error {
 	a.lives.rolloverCount.Inc()
 	a.lives.Log.Info("recording rolled over", "live", settings.Name, "length", r.split.Recorded.Duration.Round(time.Second))
 	if open.Live.Record != settings.Record || open.Live.Keep != settings.Keep {
-		// The owner's quota ran out, or has room again.
+		// Replays or rewind were turned on or off.
 		a.stopRecording(ctx)
 		a.startRecording(ctx, &open, stream)
 	}

@@ -178,7 +178,8 @@ var findingTexts = []findingText{
 	{
 		QuotaExceeded, nil,
 		"No replay is being saved, because the owner's video quota ran out. " +
-			"Delete videos or have an administrator raise the quota. Replays then resume with the next talk or broadcast.",
+			"Delete videos or have an administrator raise the quota. " +
+			"The current recording is still saved in full if that happens before it ends.",
 	},
 	{IngestLost, nil, "The node that receives the stream is unreachable from another node. Check its power and Internet connection."},
 }

@@ -3,11 +3,13 @@ package retention
 import (
 	"cmp"
 	"context"
+	"errors"
 	"fmt"
 	"maps"
 	"slices"
 	"time"
 
+	"shoal/cluster/state"
 	"shoal/internal/catalog"
 	"shoal/internal/catalog/stations"
 	"shoal/internal/event/talks"
@@ -15,31 +17,46 @@ import (
 	"shoal/internal/storage/trim"
 )
 
-// continuousAfter is how long a broadcast must last to count as continuous, like a 24/7 camera.
-// Only the replays of continuous broadcasts are deleted to free disk space. The replays of a long
-// event are never deleted for that reason.
+// continuousAfter is how long a broadcast must last before DeleteOldest applies to its replays.
 const continuousAfter = 24 * time.Hour
 
+// DiskPolicy says which of a stream's replays may be deleted when the disk is full.
+type DiskPolicy int
+
+// The policies. A broadcast's length does not tell a camera from a festival, so only the owner can
+// choose DeleteOldest.
+const (
+	DeleteFiller DiskPolicy = iota // a station's music, and the spare time between talks
+	DeleteOldest                   // also the oldest replays of a continuous broadcast
+	KeepAll
+)
+
 // RunningRecordings gives an Enforcer access to the broadcasts that are being recorded. The size limit
-// then includes running recordings, and the Enforcer deletes the oldest replays of continuous broadcasts
-// when the disk is nearly full.
+// then includes running recordings, and the Enforcer makes room for them on the disk and in their
+// owners' quotas.
 type RunningRecordings struct {
 	Catalog interface {
 		OpenSessions(ctx context.Context) ([]catalog.Session, error)
 		Continuation(ctx context.Context, session string) (catalog.Continuation, error)
 		RolledSessions(ctx context.Context, stream string, minLength time.Duration, now time.Time) ([]catalog.Session, error)
-		QuotaLeft(ctx context.Context, user int64) (bytes int64, isLimited bool, err error)
+		Quota(ctx context.Context, user int64, now time.Time) (catalog.Quota, error)
 	}
 	Store interface {
 		Size(session string) int64
 		IsGrowing(session string) bool
 		Disk() blob.Disk
 	}
+	State state.Reader
 	Talks *talks.Store
 	Trims *trim.Store
-	// KeepsAllReplays reports whether this node must pause a stream's recording instead of deleting
-	// its replays.
-	KeepsAllReplays func(ctx context.Context, stream string) (bool, error)
+	// Policy returns what a stream's owner has chosen for a full disk.
+	Policy func(ctx context.Context, stream string) (DiskPolicy, error)
+	// IsLocal reports whether this node ingests a stream. Deleting a replay removes it from every node,
+	// so the full disk of a node that only keeps a copy must not cause that.
+	IsLocal func(stream string) bool
+	// DeleteProvisional deletes a replay that a board has created without quorum, and that the cluster
+	// does not know yet.
+	DeleteProvisional func(ctx context.Context, video string) error
 }
 
 // Wake makes Run apply the limits now. It does not block.
@@ -77,10 +94,41 @@ func (e *Enforcer) reservedBytes(ctx context.Context, limits catalog.ReplayLimit
 	return bytes, nil
 }
 
-// FreeDisk deletes old replays until the disk has room again. It deletes only the replays of
-// continuous broadcasts that this node is recording, and never a station's episodes.
+// localSessions lists the sessions that this node ingests and that need space. That includes a refused
+// talk, because the room's next talk follows.
+func (e *Enforcer) localSessions(ctx context.Context) ([]catalog.Session, error) {
+	open, err := e.running.Catalog.OpenSessions(ctx)
+	if err != nil {
+		return nil, fmt.Errorf("list running recordings: %w", err)
+	}
+	var local []catalog.Session
+	for _, s := range open {
+		if !e.running.IsLocal(s.Video) || !e.running.Store.IsGrowing(s.UUID) {
+			continue
+		}
+		talk, err := e.running.Talks.Session(ctx, s.UUID)
+		if err != nil {
+			return nil, err
+		}
+		if s.SaveReplay || s.IsOverQuota() || talk != nil && talk.RollsOver {
+			local = append(local, s)
+		}
+	}
+	return local, nil
+}
+
+// FreeDisk deletes replays until the disk has room again for the broadcasts that this node records:
+// first the spare time between talks, and then what diskCandidates lists.
 func (e *Enforcer) FreeDisk(ctx context.Context, now time.Time) error {
-	if e.running == nil || shortfall(e.running.Store.Disk()) == 0 {
+	if e.running == nil {
+		return nil
+	}
+	disk := e.running.Store.Disk()
+	deletable, err := e.spareOnDisk(ctx, disk)
+	if err != nil {
+		return err
+	}
+	if shortfall(disk) == 0 {
 		return nil
 	}
 	sessions, err := e.diskCandidates(ctx, now)
@@ -88,44 +136,60 @@ func (e *Enforcer) FreeDisk(ctx context.Context, now time.Time) error {
 		return err
 	}
 	// Include the videos that were split off from those replays at a change of codec.
-	deletable, err := e.withParts(ctx, sessions)
+	others, err := e.withParts(ctx, sessions)
 	if err != nil {
 		return err
 	}
-	disk := e.running.Store.Disk()
+	deletable = append(deletable, others...)
 	reclaimable := disk.Free
 	for i := range deletable {
-		reclaimable += e.running.Store.Size(deletable[i].session)
+		deletable[i].bytes = e.running.Store.Size(deletable[i].session)
+		reclaimable += deletable[i].bytes
 	}
 	if reclaimable <= disk.Reserve {
 		return nil // other files fill the disk, so deleting replays would not resume recording
 	}
-	// Add up the deleted bytes instead of querying the disk again, because some file systems report
-	// freed space only after a delay.
-	for i, missingBytes := 0, shortfall(disk); i < len(deletable) && missingBytes > 0; i++ {
-		size := e.running.Store.Size(deletable[i].session)
-		if size == 0 {
+	return e.free(ctx, deletable, shortfall(disk), "the disk was nearly full")
+}
+
+// free deletes candidates in order until their sizes add up to missingBytes. It adds them up instead
+// of measuring again, because some file systems report freed space only after a delay.
+func (e *Enforcer) free(ctx context.Context, candidates []candidate, missingBytes int64, reason string) error {
+	var errs []error
+	for _, c := range candidates {
+		if missingBytes <= 0 {
+			break
+		}
+		if c.bytes == 0 {
 			continue // this replay is stored only on other nodes
 		}
-		missingBytes -= size
-		if err := e.deleteReplay(ctx, deletable[i].video, "the disk was nearly full"); err != nil {
-			return err
+		// A replay that awaits its notice counts as deleted, so that no other one goes in its place.
+		if !c.awaitsNotice {
+			if err := e.deleteReplay(ctx, c.video, reason); err != nil {
+				errs = append(errs, err)
+				continue // a board without quorum can still delete its later replays
+			}
 		}
+		missingBytes -= c.bytes
 	}
-	return nil
+	return errors.Join(errs...)
 }
 
 // diskCandidates lists the sessions whose replays FreeDisk may delete: first a radio station's
-// music and then ordinary replays, each oldest first. The episodes of a station's shows are left out.
+// music and then the ordinary replays of streams with DeleteOldest, each oldest first.
 // Each entry pairs a video (Replay) with its recording (UUID).
 func (e *Enforcer) diskCandidates(ctx context.Context, now time.Time) ([]catalog.Session, error) {
-	running, err := e.running.Catalog.OpenSessions(ctx)
+	running, err := e.localSessions(ctx)
 	if err != nil {
-		return nil, fmt.Errorf("list running recordings: %w", err)
+		return nil, err
 	}
 	var all []catalog.Session
+	policies := map[string]DiskPolicy{}
 	for _, s := range running {
-		if !s.SaveReplay || !e.running.Store.IsGrowing(s.UUID) {
+		if policies[s.Video], err = e.running.Policy(ctx, s.Video); err != nil {
+			return nil, err
+		}
+		if !s.SaveReplay || policies[s.Video] == KeepAll {
 			continue
 		}
 		deletable, err := e.deletableSessions(ctx, s.Video, now)
@@ -154,7 +218,8 @@ func (e *Enforcer) diskCandidates(ctx context.Context, now time.Time) ([]catalog
 		content := contents[s.Replay].Content
 		byContent[content] = append(byContent[content], s)
 	}
-	return slices.Concat(byContent[stations.Music], byContent[stations.Ordinary]), nil
+	chosen := slices.DeleteFunc(byContent[stations.Ordinary], func(s catalog.Session) bool { return policies[s.Video] != DeleteOldest })
+	return slices.Concat(byContent[stations.Music], chosen), nil
 }
 
 // musicBySession lists the music replays that have a separate recording, by the session in which they
@@ -173,19 +238,10 @@ func musicBySession(contents map[string]stations.Replay) map[string][]catalog.Se
 // deletableSessions lists the sessions of a stream's continuous broadcasts whose replays may be
 // deleted for disk space, oldest first. It leaves out:
 //
-//   - all sessions, if KeepsAllReplays says so;
 //   - the newest one of a stream that is not permanent, because after an event of just over a day,
 //     that replay may contain most of the event;
-//   - sessions that were recorded with a conference program, including the time between talks,
-//     which holds the start of a talk if the crew was late.
+//   - sessions that were recorded with a conference program, which have their own rules.
 func (e *Enforcer) deletableSessions(ctx context.Context, stream string, now time.Time) ([]catalog.Session, error) {
-	keepsAll, err := e.running.KeepsAllReplays(ctx, stream)
-	if err != nil {
-		return nil, err
-	}
-	if keepsAll {
-		return nil, nil
-	}
 	rolled, err := e.running.Catalog.RolledSessions(ctx, stream, continuousAfter, now)
 	if err != nil {
 		return nil, err

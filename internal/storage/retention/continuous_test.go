@@ -44,9 +44,19 @@ func (d smallDisk) Disk() blob.Disk {
 func register(reg *state.Registry) {
 	catalog.Register(reg)
 	catalog.RegisterWithheld(reg)
+	catalog.RegisterQuotas(reg)
 	streamconfig.Register(reg)
 	stations.Register(reg)
 	talks.Register(reg)
+}
+
+// newRunning describes a node that ingests every stream.
+func newRunning(db *fsmtest.State, disk smallDisk, policy DiskPolicy) *RunningRecordings {
+	return &RunningRecordings{
+		Catalog: catalog.New(db, db), Store: disk, State: db, Talks: talks.New(db, db), Trims: trim.NewStore(db, db),
+		Policy:  func(context.Context, string) (DiskPolicy, error) { return policy, nil },
+		IsLocal: func(string) bool { return true },
+	}
 }
 
 func TestFreeDisk(t *testing.T) {
@@ -54,20 +64,22 @@ func TestFreeDisk(t *testing.T) {
 		replays int // five of them fill the disk
 		length  time.Duration
 		oneTime bool
-		keepAll bool
+		policy  DiskPolicy
 		talks   int // the first replays are recorded with a program, which is then removed
 		fixed   *blob.Disk
 		deleted int
 	}{
-		"continuous":           {replays: 5, length: 6 * time.Hour, deleted: 1},
-		"long event":           {replays: 5, length: 4 * time.Hour},
-		"conference":           {replays: 5, length: 6 * time.Hour, talks: 6},
-		"program removed":      {replays: 5, length: 6 * time.Hour, talks: 2, deleted: 1},
-		"keeps them all":       {replays: 5, length: 6 * time.Hour, keepAll: true},
-		"one-time, fifth day":  {replays: 5, length: 24 * time.Hour, oneTime: true, deleted: 1},
-		"one-time, second day": {replays: 1, length: 25 * time.Hour, oneTime: true, fixed: &blob.Disk{Total: 2000}},
-		"space is freed late":  {replays: 5, length: 6 * time.Hour, fixed: &blob.Disk{Total: 2000}, deleted: 1},
-		"full of other files":  {replays: 5, length: 6 * time.Hour, fixed: &blob.Disk{Total: 50000, Reserve: 5000}},
+		"continuous":           {policy: DeleteOldest, replays: 5, length: 6 * time.Hour, deleted: 1},
+		"long event":           {policy: DeleteOldest, replays: 5, length: 4 * time.Hour},
+		"conference":           {policy: DeleteOldest, replays: 5, length: 6 * time.Hour, talks: 6},
+		"program removed":      {policy: DeleteOldest, replays: 5, length: 6 * time.Hour, talks: 2, deleted: 1},
+		"keeps them all":       {policy: KeepAll, replays: 5, length: 6 * time.Hour},
+		"festival":             {replays: 5, length: 6 * time.Hour},
+		"one-time festival":    {replays: 5, length: 24 * time.Hour, oneTime: true},
+		"one-time, fifth day":  {policy: DeleteOldest, replays: 5, length: 24 * time.Hour, oneTime: true, deleted: 1},
+		"one-time, second day": {policy: DeleteOldest, replays: 1, length: 25 * time.Hour, oneTime: true, fixed: &blob.Disk{Total: 2000}},
+		"space is freed late":  {policy: DeleteOldest, replays: 5, length: 6 * time.Hour, fixed: &blob.Disk{Total: 2000}, deleted: 1},
+		"full of other files":  {policy: DeleteOldest, replays: 5, length: 6 * time.Hour, fixed: &blob.Disk{Total: 50000, Reserve: 5000}},
 	} {
 		t.Run(name, func(t *testing.T) {
 			must := func(_ any, err error) {
@@ -97,8 +109,7 @@ func TestFreeDisk(t *testing.T) {
 				must(c.RollOver(ctx, catalog.Rollover{Session: sessions[i], Next: sessions[i+1], At: db.Now(), Recording: catalog.Recording{Bytes: 400}}))
 			}
 
-			keepsAll := func(context.Context, string) (bool, error) { return tt.keepAll, nil }
-			running := &RunningRecordings{Catalog: c, Store: disk, Talks: programs, Trims: trim.NewStore(db, db), KeepsAllReplays: keepsAll}
+			running := newRunning(db, disk, tt.policy)
 			k := New(c, stations.New(db, db), disk, running, upgraded(t), slog.New(slog.DiscardHandler))
 			must(nil, k.FreeDisk(ctx, db.Now()))
 			for i, session := range sessions[:tt.replays] {
@@ -134,8 +145,7 @@ func TestEditedMusicMakesRoom(t *testing.T) {
 		"video 2": {Content: stations.Music, Session: "new", BeginsIn: first},
 		"video 3": {Content: stations.Episode, Session: "mixed", BeginsIn: first},
 	}}
-	keepsAll := func(context.Context, string) (bool, error) { return false, nil }
-	running := &RunningRecordings{Catalog: c, Store: smallDisk{}, Talks: talks.New(db, db), KeepsAllReplays: keepsAll}
+	running := newRunning(db, smallDisk{}, DeleteFiller)
 	e := New(c, radio, smallDisk{}, running, upgraded(t), slog.New(slog.DiscardHandler))
 	got, err := e.diskCandidates(ctx, db.Now())
 	assert.NoError(t, err)

@@ -150,12 +150,12 @@ func growthOfOthers(id media.LiveID, usages map[media.LiveID]usage, days map[med
 
 // withQuota adds the days that fit in a user's quota, if there is one.
 func (e *Enforcer) withQuota(ctx context.Context, fits map[Limit]int, u usage, user int64) (map[Limit]int, error) {
-	left, isLimited, err := e.running.Catalog.QuotaLeft(ctx, user)
+	quota, err := e.running.Catalog.Quota(ctx, user, e.clock.Now())
 	if err != nil {
 		return nil, fmt.Errorf("read the owner's quota: %w", err)
 	}
-	if isLimited {
-		fits[LimitQuota] = u.fitDays(float64(left))
+	if quota.Total.Limit != catalog.Unlimited {
+		fits[LimitQuota] = u.fitDays(float64(quota.Total.Left()))
 	}
 	return fits, nil
 }

@@ -21,6 +21,7 @@ type replay struct {
 	age      time.Duration
 	station  stations.Replay // zero for an ordinary replay
 	keepDays int             // how long its station keeps music; 0 for no limit
+	room     roomReplay      // zero unless it was recorded with a program
 }
 
 // leftArchive reports whether the replay is a radio station's music that is older than keepDays. The
@@ -39,7 +40,7 @@ type deletion struct {
 }
 
 // EnforceLimits deletes the replays that exceed the age limit or the size limit, and updates the
-// warnings about episodes.
+// warnings about them.
 func (e *Enforcer) EnforceLimits(ctx context.Context) error {
 	for {
 		due, err := e.dueDeletions(ctx)
@@ -70,7 +71,7 @@ func (e *Enforcer) dueDeletions(ctx context.Context) ([]deletion, error) {
 	limits := settings.Replays
 	if limits.MaxBytes == catalog.Unlimited && limits.MaxAge == 0 && len(archiveDays) == 0 {
 		// There is no limit. Clear the warnings, and keep measuring ages in case one is set later.
-		e.updateWarnings(nil, limits)
+		e.warn(limitCause, nil)
 		if time.Since(e.agesMeasuredAt) >= idleMeasureInterval {
 			_, err = e.updateAges(ctx)
 		}
@@ -84,8 +85,21 @@ func (e *Enforcer) dueDeletions(ctx context.Context) ([]deletion, error) {
 	if err != nil {
 		return nil, err
 	}
+	ofRooms := map[string]roomReplay{}
+	if e.running != nil && limits.MaxBytes != catalog.Unlimited {
+		all, err := e.roomReplays(ctx)
+		if err != nil {
+			return nil, err
+		}
+		for _, r := range all {
+			ofRooms[r.video] = r
+		}
+	}
 	for i := range replays {
 		replays[i].station = contents[replays[i].video]
+		if replays[i].station.Content == stations.Ordinary {
+			replays[i].room = ofRooms[replays[i].video]
+		}
 		replays[i].keepDays = archiveDays[replays[i].station.Stream]
 	}
 	// Read the running recordings after the replays, so that a recording that has just ended is not
@@ -95,15 +109,40 @@ func (e *Enforcer) dueDeletions(ctx context.Context) ([]deletion, error) {
 		return nil, err
 	}
 	due, atRisk := applyLimits(replays, limits, reserved)
-	warned := e.updateWarnings(atRisk, limits)
-	// Spare an episode until its station has been warned for noticePeriod.
-	return slices.DeleteFunc(due, func(d deletion) bool {
-		return d.station.Content == stations.Episode && !warned[d.station.Stream]
-	}), nil
+	var warnings []Warning
+	for _, r := range atRisk {
+		w, _ := r.warning(limits)
+		warnings = append(warnings, w)
+	}
+	e.warn(limitCause, warnings)
+	return slices.DeleteFunc(due, func(d deletion) bool { return e.spares(d.replay, limits) }), nil
+}
+
+// spares reports whether a replay that exceeds a limit must be kept for now.
+func (e *Enforcer) spares(r replay, limits catalog.ReplayLimits) bool {
+	if r.room.content != notOfRoom && exceedsMaxAge(r.age, limits) {
+		return false // the age limit is not about space, and its date is known in advance
+	}
+	w, needsWarning := r.warning(limits)
+	return r.room.content == possibleTalk || needsWarning && e.warnedFor(w) < w.Kind.notice()
+}
+
+// warning returns the warning that must precede the replay's deletion by a limit, if it needs one.
+func (r replay) warning(limits catalog.ReplayLimits) (Warning, bool) {
+	limitsID := fmt.Sprintf("%d-%d", limits.MaxBytes, limits.MaxAge.Milliseconds())
+	switch {
+	case r.station.Content == stations.Episode:
+		return Warning{Stream: r.station.Stream, Kind: Episodes, Limits: limitsID}, true
+	case r.room.content == spareTime:
+		return Warning{Stream: r.room.stream, Kind: SpareTime}, true
+	case r.room.content != notOfRoom:
+		return Warning{Stream: r.room.stream, Kind: Talks, Limits: limitsID}, true
+	}
+	return Warning{}, false
 }
 
 // applyLimits returns the replays that exceed the age limit or the size limit. It also returns, as
-// atRisk, the radio stations' episodes that exceed a limit or soon will. The replays must be sorted
+// atRisk, the replays that need a warning and exceed a limit or soon will. The replays must be sorted
 // oldest first. reserved is the part of the size limit that running recordings need.
 func applyLimits(replays []replay, limits catalog.ReplayLimits, reserved int64) (due []deletion, atRisk []replay) {
 	tooLarge := func(bytes int64) bool { return limits.MaxBytes != catalog.Unlimited && bytes > limits.MaxBytes }
@@ -115,11 +154,12 @@ func applyLimits(replays []replay, limits catalog.ReplayLimits, reserved int64) 
 	}
 	for _, r := range replays {
 		needed := stored + reserved
-		if r.station.Content == stations.Episode {
-			needed = stored // the running recording may be music, which must not displace an episode
-			// Warn if it will be too old within the notice period, or 90% of the size limit is
-			// used.
-			if exceedsMaxAge(r.age+noticePeriod, limits) || tooLarge(stored+limits.MaxBytes/10) {
+		if w, needsWarning := r.warning(limits); needsWarning {
+			if w.Kind != SpareTime {
+				needed = stored // the running recording may be music or a break, which must not displace it
+			}
+			expiresSoon := w.Kind == Episodes && exceedsMaxAge(r.age+noticePeriod, limits)
+			if expiresSoon || tooLarge(needed+limits.MaxBytes/10) {
 				atRisk = append(atRisk, r)
 			}
 		}
@@ -131,23 +171,25 @@ func applyLimits(replays []replay, limits catalog.ReplayLimits, reserved int64) 
 		case tooLarge(needed):
 			due = append(due, deletion{replay: r, reason: "replays exceeded this instance's storage limit"})
 		}
-		// The caller spares an episode until its station has been warned. Subtract its size anyway,
-		// so that no newer replay is deleted in its place.
+		// The caller may spare this replay. Subtract its size anyway, so that no newer replay is
+		// deleted in its place.
 		stored -= r.bytes
 	}
 	return due, atRisk
 }
 
-// deletionRank orders replays for deletion. Those that are too old come first, then a station's music,
-// and then all others.
+// deletionRank orders replays for deletion. Those that are too old come first, then the spare time
+// between talks, a station's music, and all others.
 func (r replay) deletionRank(limits catalog.ReplayLimits) int {
 	switch {
 	case exceedsMaxAge(r.age, limits), r.leftArchive():
 		return 0
-	case r.station.Content == stations.Music:
+	case r.room.content == spareTime:
 		return 1
+	case r.station.Content == stations.Music:
+		return 2
 	}
-	return 2
+	return 3
 }
 
 func exceedsMaxAge(age time.Duration, limits catalog.ReplayLimits) bool {

@@ -8,8 +8,12 @@ import (
 	"shoal/internal/storage/trim"
 )
 
-// candidate is a replay that FreeDisk may delete.
-type candidate struct{ video, session string }
+// candidate is a replay that may be deleted to make room.
+type candidate struct {
+	video, session string
+	bytes          int64 // what deleting it frees
+	awaitsNotice   bool  // its owner has not been warned for long enough
+}
 
 // withParts returns the sessions' replays and their parts. A part is a video that was split off
 // from a replay at a change of codec. It is listed, and thus deleted, before that replay, because

@@ -1,7 +1,6 @@
 package retention
 
 import (
-	"context"
 	"log/slog"
 	"strings"
 	"testing"
@@ -13,7 +12,6 @@ import (
 	"shoal/cluster/state"
 	"shoal/internal/catalog"
 	"shoal/internal/catalog/stations"
-	"shoal/internal/event/talks"
 	"shoal/internal/storage/blob"
 	"shoal/internal/storage/trim"
 	"shoal/internal/testkit/assert"
@@ -75,8 +73,7 @@ func TestFullDiskDeletesParts(t *testing.T) {
 	}
 	must(c.UpdateVideo(ctx, published.Video, catalog.VideoChange{Privacy: new(catalog.Public)}))
 
-	keepsAll := func(context.Context, string) (bool, error) { return false, nil }
-	running := &RunningRecordings{Catalog: c, Store: disk, Talks: talks.New(db, db), Trims: trim.NewStore(db, db), KeepsAllReplays: keepsAll}
+	running := newRunning(db, disk, DeleteOldest)
 	e := New(c, stations.New(db, db), disk, running, upgraded(t), slog.New(slog.DiscardHandler))
 	must(nil, e.FreeDisk(ctx, db.Now()))
 	for _, tt := range []struct {

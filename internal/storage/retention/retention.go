@@ -1,9 +1,12 @@
-// Package retention enforces the admin's limits on recordings. It deletes replays that are too old,
-// and the oldest replays when the total size is too large or the disk is full.
+// Package retention enforces the admin's limits on recordings, and makes room for running ones. It
+// deletes replays that are too old, and the oldest replays when the total size is too large.
 //
-// A radio station's music is deleted before any other replay. Its episodes are never deleted for a
-// full disk, and a limit deletes them only after a warning. A station may set how many days it
-// keeps: older music is then deleted, and a check predicts whether those days fit.
+// The private time between a room's talks is deleted first, after a warning, unless a planned talk may be
+// in it. A radio station's music is next. A full disk deletes other replays only if their owner has chosen
+// that, and never talks or a station's episodes. The size limit deletes those only after a day's warning.
+//
+// A station may set how many days it keeps: older music is then deleted, and a check predicts whether
+// those days fit.
 package retention
 
 import (
@@ -19,8 +22,12 @@ import (
 	"shoal/internal/media"
 )
 
-// checkInterval is the interval at which the limits are checked.
-const checkInterval = time.Minute
+const (
+	// checkInterval is the interval at which the limits are checked.
+	checkInterval = time.Minute
+	// fullDiskInterval is the interval between attempts to free a disk on which recording has paused.
+	fullDiskInterval = 5 * time.Second
+)
 
 // Catalog is the part of the catalog that this package uses.
 type Catalog interface {
@@ -53,12 +60,22 @@ type Enforcer struct {
 	running  *RunningRecordings // may be nil
 
 	agesMeasuredAt time.Time // when the ages were last updated
-	warnings       atomic.Pointer[[]Warning]
+	warningsOf     map[cause][]Warning
+	warnings       atomic.Pointer[[]Warning] // all of warningsOf, for other goroutines
 }
 
 // New returns an Enforcer. If running is nil, it considers only finished recordings.
 func New(c Catalog, radio Stations, s Store, running *RunningRecordings, clk Clock, log *slog.Logger) *Enforcer {
-	return &Enforcer{catalog: c, stations: radio, store: s, running: running, clock: clk, log: log, wake: make(chan struct{}, 1)}
+	return &Enforcer{
+		catalog:    c,
+		stations:   radio,
+		store:      s,
+		running:    running,
+		clock:      clk,
+		log:        log,
+		wake:       make(chan struct{}, 1),
+		warningsOf: map[cause][]Warning{},
+	}
 }
 
 // Run enforces the limits until ctx ends.
@@ -70,16 +87,23 @@ func (e *Enforcer) Run(ctx context.Context) error {
 	defer e.saveAges()
 	tick := time.NewTicker(checkInterval)
 	defer tick.Stop()
+	diskTick := time.NewTicker(fullDiskInterval)
+	defer diskTick.Stop()
 	for {
 		select {
 		case <-ctx.Done():
 			return nil
 		case <-tick.C:
 			e.Wake()
+		case <-diskTick.C:
+			if e.running != nil && e.running.Store.Disk().Low {
+				_ = e.FreeDisk(ctx, e.clock.Now()) // the next full check logs the error
+			}
 		case <-e.wake:
 			limitErr := e.EnforceLimits(ctx)
 			diskErr := e.FreeDisk(ctx, e.clock.Now())
-			err := errors.Join(limitErr, diskErr)
+			quotaErr := e.FreeQuotas(ctx, e.clock.Now())
+			err := errors.Join(limitErr, diskErr, quotaErr)
 			if err != nil && ctx.Err() == nil {
 				e.log.Error("failed to delete old recordings; retrying in one minute", "error", err)
 			}
@@ -97,7 +121,11 @@ func (e *Enforcer) deleteReplay(ctx context.Context, video, reason string) error
 	if err != nil {
 		return fmt.Errorf("look up replay: %w", err)
 	}
-	err = e.catalog.DropRecording(ctx, v.UUID, reason)
+	if v.ID >= catalog.FirstProvisionalID && e.running != nil {
+		err = e.running.DeleteProvisional(ctx, v.UUID)
+	} else {
+		err = e.catalog.DropRecording(ctx, v.UUID, reason)
+	}
 	if err != nil && !errors.Is(err, catalog.ErrNotFound) {
 		return fmt.Errorf("delete video's recordings: %w", err)
 	}

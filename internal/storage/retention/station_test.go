@@ -1,7 +1,6 @@
 package retention
 
 import (
-	"context"
 	"log/slog"
 	"path/filepath"
 	"slices"
@@ -16,9 +15,7 @@ import (
 	"shoal/internal/catalog"
 	"shoal/internal/catalog/stations"
 	"shoal/internal/catalog/streamconfig"
-	"shoal/internal/event/talks"
 	"shoal/internal/storage/blob"
-	"shoal/internal/storage/trim"
 	"shoal/internal/sys/clock"
 	"shoal/internal/testkit/assert"
 )
@@ -72,8 +69,7 @@ func TestFullDiskSparesEpisodes(t *testing.T) {
 				}
 			}
 
-			keepsAll := func(context.Context, string) (bool, error) { return false, nil }
-			running := &RunningRecordings{Catalog: c, Store: disk, Talks: talks.New(db, db), Trims: trim.NewStore(db, db), KeepsAllReplays: keepsAll}
+			running := newRunning(db, disk, DeleteFiller)
 			e := New(c, radio, disk, running, upgraded(t), slog.New(slog.DiscardHandler))
 			must(nil, e.FreeDisk(ctx, db.Now()))
 			got := []byte(tt.recorded)

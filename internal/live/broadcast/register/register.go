@@ -34,6 +34,7 @@ type Catalog interface {
 	Continuation(ctx context.Context, session string) (catalog.Continuation, error)
 	NumberedTitle(ctx context.Context, stream *catalog.Video, session string) (string, error)
 	WithholdReplay(ctx context.Context, session string) error
+	ResumeSaving(ctx context.Context, session string, now time.Time) error
 	ReplayPrivacy(ctx context.Context, stream, session string) (catalog.Privacy, error)
 }
 
@@ -210,22 +211,35 @@ func (r *Register) Begin(ctx context.Context, l *broadcast.Live, session string,
 	case err != nil:
 		return broadcast.OpenBroadcast{}, fmt.Errorf("open a broadcast: %w", err)
 	}
+	_ = r.resumeSaving(ctx, s.UUID) // it is tried again while the session runs
 	return r.withContinuation(ctx, toOpen(&s, *l, &settings))
 }
 
 // toOpen converts a session to a broadcast.OpenBroadcast. The decision to save a replay was made
-// when the session started, so later changes to the settings do not affect it.
+// when the session started, so later changes to the settings do not affect it. A session over its
+// owner's quota is recorded in full, so that it can be saved if there is room before it ends.
 func toOpen(s *catalog.Session, l broadcast.Live, settings *catalog.Settings) broadcast.OpenBroadcast {
 	l.Record, l.Keep = true, 0
-	if !s.SaveReplay {
+	if !s.SaveReplay && !s.IsOverQuota() {
 		l.Keep = settings.Replays.DVR
 		l.Record = l.Keep > 0
 	}
 	return broadcast.OpenBroadcast{Session: s.UUID, Live: l, Start: s.Start, Ended: !s.End.IsZero()}
 }
 
+// resumeSaving gives a session that began over its owner's quota a replay, if the quota now allows that.
+func (r *Register) resumeSaving(ctx context.Context, session string) error {
+	if err := r.catalog.ResumeSaving(ctx, session, r.clusterTime(time.Now())); err != nil {
+		return fmt.Errorf("check the owner's quota: %w", err)
+	}
+	return nil
+}
+
 // End implements broadcast.Register.
 func (r *Register) End(ctx context.Context, session string, outcome broadcast.Outcome) error {
+	if err := r.resumeSaving(ctx, session); err != nil {
+		return err
+	}
 	request := catalog.EndSession{UUID: session, At: r.clusterTime(outcome.At), ReplayUUID: uuid.NewString(), Epoch: outcome.Epoch}
 	request.Outcome.Reason = endReason(&outcome)
 	request.Outcome.Fault, request.Error = replayFault(&outcome)

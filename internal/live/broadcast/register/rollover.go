@@ -131,6 +131,9 @@ func (r *Rollovers) RollOver(ctx context.Context, l *broadcast.Live, split *broa
 	if err != nil {
 		return broadcast.OpenBroadcast{}, fmt.Errorf("read settings: %w", err)
 	}
+	if err := r.Register.resumeSaving(ctx, split.Session); err != nil {
+		return broadcast.OpenBroadcast{}, err
+	}
 	at := r.Register.clusterTime(split.At)
 	if err := r.Register.withholdReplay(ctx, ending{session: split.Session, at: at, recorded: split.Recorded}); err != nil {
 		return broadcast.OpenBroadcast{}, err
@@ -164,6 +167,7 @@ func (r *Rollovers) RollOver(ctx context.Context, l *broadcast.Live, split *broa
 	if replay != nil {
 		r.OnReplay(replay.UUID)
 	}
+	_ = r.Register.resumeSaving(ctx, rollover.Next) // it is tried again while the session runs
 	next, err := r.Catalog.Session(ctx, rollover.Next)
 	if err != nil {
 		return broadcast.OpenBroadcast{}, fmt.Errorf("read next session: %w", err)

@@ -21,23 +21,33 @@ function option(minutes: number): HTMLOptionElement {
 const make: MakePanel = (context) => {
   const standard = el("option", { value: "0" });
   const minutes = el("select", { name: "minutes" }, standard, ...lengths.map(option));
-  const keepAll = el("input", { name: "keepAll", type: "checkbox" });
-  const { element, show } = settingPanel<{ minutes: number; keepAll: boolean }>(context, {
+  const fullDisk = el(
+    "select",
+    { name: "fullDisk" },
+    text("option", "panel.rollover.full.filler", { value: "" }),
+    text("option", "panel.rollover.full.oldest", { value: "deleteOldest" }),
+    text("option", "panel.rollover.full.keep", { value: "keepAll" }),
+  );
+  const { element, show } = settingPanel<{ minutes: number; keepAll: boolean; deleteOldest?: boolean }>(context, {
     name: "rollover",
     title: "panel.rollover.title",
     hint: "panel.rollover.hint",
     fields: [
       row("panel.rollover.minutes", minutes),
-      more(row("panel.rollover.keep", keepAll, "panel.rollover.keep.hint")),
+      more(row("panel.rollover.full", fullDisk, "panel.rollover.full.hint")),
     ],
     describe: (value) => minutes.querySelector(`[value="${value?.minutes ?? 0}"]`)?.textContent,
     fill: (value) => {
       const chosen = String(value?.minutes ?? 0);
       if (![...minutes.options].some((o) => o.value === chosen)) minutes.append(option(Number(chosen)));
       minutes.value = chosen;
-      keepAll.checked = value?.keepAll ?? false;
+      fullDisk.value = (["keepAll", "deleteOldest"] as const).find((choice) => value?.[choice]) ?? "";
     },
-    read: () => ({ minutes: Number(minutes.value), keepAll: keepAll.checked }),
+    read: () => ({
+      minutes: Number(minutes.value),
+      keepAll: fullDisk.value === "keepAll",
+      deleteOldest: fullDisk.value === "deleteOldest",
+    }),
   });
   say(find(".form-actions [type=button]", element), "panel.unattended.reset");
   return {
