@@ -15,6 +15,7 @@ const (
 	StepReviews Step = iota + 1
 	StepScreening
 	StepReviewWebhook
+	StepConsent
 )
 
 // AddStep registers the SQL of a step. It panics if the step is invalid or already registered.

@@ -100,6 +100,7 @@ func commands(version string) *state.Registry {
 	talks.RegisterEndings(reg)
 	talks.RegisterDetails(reg)
 	talks.RegisterRefusals(reg)
+	talks.RegisterConsent(reg)
 	catalog.RegisterGeneratedTitles(reg)
 	publishing.Register(reg)
 	apitokens.Register(reg)

@@ -1,6 +1,7 @@
 package app_test
 
 import (
+	"encoding/json"
 	"fmt"
 	"net/http"
 	"os"
@@ -48,6 +49,40 @@ func TestTalkInDoubtIsNotPublished(t *testing.T) {
 	})
 }
 
+// TestUnclearConsentIsNotPublished imports an unclear consent for a talk that is already public.
+func TestUnclearConsentIsNotPublished(t *testing.T) {
+	runRadio(t, func(t *testing.T, node *radio) {
+		r := newTalkRoom(node)
+		save := func(revision int, consent string) {
+			r.call("PUT", r.api, fmt.Sprintf(`{"revision":%d,"talks":[
+				{"id":"one","title":"Talk one","start":"2030-05-17T10:00:00Z","end":"2030-05-17T10:45:00Z","consent":%q}]}`,
+				revision, consent), nil)
+		}
+		isPublic := func() bool {
+			for _, v := range r.replays() {
+				if v.Name == "Talk one" {
+					return !v.Private
+				}
+			}
+			t.Fatal("the talk has no replay")
+			return false
+		}
+		r.say("doors", 3)
+		r.save(1) // lifts the refusal
+		save(2, "given")
+		r.press("one")
+		r.say("one", 10)
+		r.end()
+		if !isPublic() {
+			t.Fatal("a talk with a clear consent is private")
+		}
+		save(3, "unclear")
+		if isPublic() {
+			t.Error("the talk is still public")
+		}
+	})
+}
+
 // TestRestoreKeepsRefusals restores a backup from before a talk was refused and then removed.
 func TestRestoreKeepsRefusals(t *testing.T) {
 	t.Parallel()
@@ -65,6 +100,38 @@ func TestRestoreKeepsRefusals(t *testing.T) {
 	_, c = restoreWithOldDisk(t, lost, backup)
 	c.must("PUT", talks, "{"+programOf(`"title":"Incident review"`)+"}", nil)
 	if reply := c.read(talks); !strings.Contains(reply, `"doubts"`) {
+		t.Errorf("the talk is not in doubt: %s", reply)
+	}
+}
+
+// TestRestoreKeepsUnclearConsent has a script save a file as it was read, and restores an older backup.
+func TestRestoreKeepsUnclearConsent(t *testing.T) {
+	t.Parallel()
+	cfg := apptest.Config(t)
+	old, c := startOldMill(t, cfg)
+	stream := c.createStream()
+	talks := "/lives/" + stream + "/talks"
+	importFile := func(consent string) {
+		var file struct {
+			Rooms []struct{ Talks json.RawMessage }
+		}
+		c.must("POST", talks+"/import", "Date,Start,Title,Recording\n2030-05-17,9:00,Tides,"+consent, &file)
+		rooms := fmt.Sprintf(`{"save":true,"rooms":[{"stream":%q,"talks":%s}]}`, stream, file.Rooms[0].Talks)
+		c.must("POST", "/video-channels/root_channel/program", rooms, nil)
+	}
+	importFile("yes")
+	if reply := c.read(talks); strings.Contains(reply, `"doubts"`) {
+		t.Errorf("a yes has left a doubt: %s", reply)
+	}
+	var backup []byte
+	c.must("GET", "/backup", "", &backup)
+	importFile("not yet")
+	lost := apptest.Config(t)
+	assert.NoError(t, os.CopyFS(filepath.Join(lost.Data, "recordings"), os.DirFS(filepath.Join(cfg.Data, "recordings"))))
+	old.Stop()
+
+	_, c = restoreWithOldDisk(t, lost, backup)
+	if reply := c.read(talks); !strings.Contains(reply, `"remark":"Recording: not yet"`) {
 		t.Errorf("the talk is not in doubt: %s", reply)
 	}
 }

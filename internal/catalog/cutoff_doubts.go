@@ -8,8 +8,8 @@ import (
 )
 
 // withDoubts restricts c, the Cutoff that says which of a stream's media may be served, if the
-// stream has talks "in doubt". A talk is in doubt if it resembles a talk whose speaker has refused
-// a recording, and nobody has decided yet whether the two are the same (see talks.Doubt).
+// stream has talks "in doubt". A talk is in doubt if its speaker may have refused a recording, and
+// nobody has decided that yet (see talks.OpenDoubt).
 //
 // A talk in doubt is recorded, but its stream gets no thumbnail, and viewers cannot rewind it. Only
 // the open session needs that limit on rewinding, because an ended session has a private replay.

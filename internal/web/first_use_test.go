@@ -67,9 +67,13 @@ And when."
 	me.get(talks).expect(object{"talks.0.speakers": "Harbor office", "talks.0.abstract": "Why the sea <moves>.\nAnd when.", "talks.1.title": "Maps"})
 	me.get("/shoal/videos/" + hall + "/links").expect(object{"links.0.path": "/s/grosser-saal"})
 
+	countdown := me.get("/videos/live/" + hall).text("schedules.0.startAt")
 	me.post("/video-playlists", object{"displayName": "Best talks"})
-	choose(strings.Replace(program, "Maps", "Charts", 1), "Replaces")
+	changes := strings.NewReplacer("Maps", "Charts", "Großer Saal", "Aula", "05-17", "05-24")
+	choose(changes.Replace(program), "Replaces the program of “Großer")
+	auditPage(t, p, "import-renamed")
 	save()
+	me.get("/videos/live/" + hall).expect(object{"schedules.0.startAt": strings.Replace(countdown, "05-17", "05-24", 1)})
 	me.get(talks).expect(object{"talks.1.title": "Charts", "talks.2.title": "Lunch", "talks.2.doNotRecord": true, "talks.3.doNotRecord": false})
 	p.Wait(waitTimeout, tabs+` === 'Studio,All rooms,My videos,Crew,Playlists'`)
 }
@@ -115,6 +119,25 @@ func TestImportMovesRefusal(t *testing.T) {
 	auditPage(t, p, "talk-in-doubt")
 	p.Click("#talk-doubts [id^=other-]")
 	p.Wait(waitTimeout, `!document.querySelector('#talk-doubts .notice')`)
+
+	// One talk gets an answer in the dialog. The others are saved in doubt, and two of them get one answer.
+	const sheet = "Date;Time;Title;Speaker;OK to record?\n2031-05-17;11:00;Maps;Dan;declined\n;12:00;Knots;Cleo;\n;13:00;Clay;Eve;\n" +
+		";14:00;Wool;Fay;pending\n;15:00;Radios;Gus;yes"
+	p.Click("#tab-talks")
+	p.Wait(waitTimeout, visible("#import-talks"))
+	p.Click("#import-talks")
+	p.Wait(waitTimeout, visible("#import-form"))
+	chooseFiles(p, "#import-form [name=file]", `['program.csv', `+quote(sheet)+`]`)
+	p.Wait(waitTimeout, contains("#import-consent", "OK to record?: declined"))
+	auditPage(t, p, "import-consent")
+	p.Do(`Object.assign(document.querySelector('#import-consent select'), {value: 'refuse'}).dispatchEvent(new Event('change'))`)
+	acceptImport(p)
+	submit(p, "#import-form")
+	p.Wait(waitTimeout, contains("#talk-consent", "3 talks wait"))
+	auditPage(t, p, "unclear-consent")
+	p.Click("#talk-consent [id^=allow-2-]")
+	p.Wait(waitTimeout, contains("#talk-consent", "1 talk waits"))
+	me.get(talks).expect(object{"talks.0.doNotRecord": true, "talks.1.doNotRecord": false, "doubts.0.remark": "OK to record?: pending"})
 }
 
 // TestMakeStreamPublic checks that a stream gets a readable address when it becomes public.

@@ -88,7 +88,7 @@ func (im *importer) leaveOut(reason string) {
 }
 
 // reserve notes the time of the current row, which is left out. The row may still be a real talk.
-// completeTimes therefore keeps breaks out of that time, because a break is not recorded.
+// completeTimes therefore keeps breaks out of that time, because a break is not published.
 func (im *importer) reserve(room string, start, end time.Time) {
 	im.row.Room, im.row.Start = room, start.UTC()
 	im.reserved = append(im.reserved, span{room: room, start: start.UTC(), end: end.UTC()})

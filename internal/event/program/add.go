@@ -8,7 +8,6 @@ import (
 	"strings"
 
 	"shoal/internal/catalog/breaktitle"
-	"shoal/internal/event/talks"
 )
 
 // entryKey is equal for rows that describe the same talk, such as one row for each of its speakers.
@@ -23,11 +22,12 @@ type entryPlace struct{ room, talk int }
 // add validates a talk of the current row and adds it to a room, which it creates if necessary. It
 // leaves out an untitled talk. A break gets DoNotRecord. The entry seems to be one if the file calls it
 // a break (isBreakInFile) or its title suggests that, but the user's choice for the row overrules both.
-func (im *importer) add(room string, t talks.Talk, isBreakInFile bool) error {
+func (im *importer) add(room string, t fileTalk, isBreakInFile bool) error {
 	if err := im.checkLimits(t); err != nil {
 		return err
 	}
 	room, t.Title, t.Speakers = plainText(room, " "), cleanText(t.Title), cleanText(t.Speakers)
+	t.add(readTitle(room))
 	// A date far from the expected one raises a question about the year. It is checked before the user's
 	// chosen year is applied, so that the question stays once it is answered.
 	isFar := im.defaults.isFar(t.Start)
@@ -72,14 +72,14 @@ func (im *importer) add(room string, t talks.Talk, isBreakInFile bool) error {
 		return nil
 	}
 	im.askAboutTitle(t, isBreakInFile)
-	countsAsBreak := choice.kind == breakRow || seemsBreak && choice.kind != talkRow
+	countsAsBreak := choice.kind == breakRow || seemsBreak && choice.kind != talkRow && !t.speakerMayRefuse()
 	im.places[key] = im.insert(room, t, countsAsBreak)
 	return nil
 }
 
 // askAboutTitle asks if a title leaves open whether the entry is a break, or mentions a cancellation.
 // isBreakInFile says that the file calls the entry a break.
-func (im *importer) askAboutTitle(t talks.Talk, isBreakInFile bool) {
+func (im *importer) askAboutTitle(t fileTalk, isBreakInFile bool) {
 	if breaktitle.IsUnsure(t.Title, t.Speakers) && !isBreakInFile {
 		im.ask(askBreak, im.row)
 	}
@@ -88,7 +88,7 @@ func (im *importer) askAboutTitle(t talks.Talk, isBreakInFile bool) {
 	}
 }
 
-func checkTimes(t talks.Talk) error {
+func checkTimes(t fileTalk) error {
 	switch {
 	case !plausible(t.Start) || !plausible(t.End):
 		return fmt.Errorf("the date of %q is not between 1970 and 2200", t.Title)
@@ -100,7 +100,7 @@ func checkTimes(t talks.Talk) error {
 
 // newID returns a hash of a talk's ID or title in the file, so that it stays the same when the file is
 // imported again.
-func (im *importer) newID(t talks.Talk, seemsBreak bool) string {
+func (im *importer) newID(t fileTalk, seemsBreak bool) string {
 	id := cmp.Or(strings.TrimSpace(t.ID), t.Title)
 	if seemsBreak {
 		// A break gets another ID than a talk with the same title. If a stored program has this ID
@@ -115,7 +115,7 @@ func (im *importer) newID(t talks.Talk, seemsBreak bool) string {
 func hashID(text string) string { return fmt.Sprintf("%.12x", sha256.Sum256([]byte(text))) }
 
 // insert appends the current row's talk or break to a room.
-func (im *importer) insert(room string, t talks.Talk, countsAsBreak bool) entryPlace {
+func (im *importer) insert(room string, t fileTalk, countsAsBreak bool) entryPlace {
 	im.isBreak[t.ID], im.isRefused[t.ID], im.rowOf[t.ID] = countsAsBreak, t.DoNotRecord, im.row
 	im.row.Talks = append(im.row.Talks, t.ID)
 	kind := talkRow
@@ -140,7 +140,7 @@ func (im *importer) insert(room string, t talks.Talk, countsAsBreak bool) entryP
 
 // join adds what the current row says to the same talk from an earlier row. If one of the speakers
 // refuses a recording, the talk is not recorded.
-func (im *importer) join(first *talks.Talk, again talks.Talk) {
+func (im *importer) join(first *fileTalk, again fileTalk) {
 	if len(im.row.Talks) == 0 { // the other dates of a series may be new
 		im.setKind(joinedRow, "")
 	}
@@ -152,6 +152,7 @@ func (im *importer) join(first *talks.Talk, again talks.Talk) {
 	}
 	first.Speakers = cleanText(joinFilled(names, ", "))
 	first.Abstract = cmp.Or(first.Abstract, again.Abstract)
+	first.add(again.statement)
 	if again.End.After(first.End) {
 		first.End = again.End
 	}

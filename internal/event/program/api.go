@@ -10,6 +10,9 @@
 // recording. A refusal must follow its talk through edits and imports, even to another room or title.
 // A talk that may be the refused one is "in doubt", and its replay stays private until a person has
 // decided. If it is another talk, the two are "told apart", and the doubt is "settled".
+//
+// A talk is also in doubt if a file says anything about recording it other than a clear yes or no. The
+// first request returns that as the talk's statement, and saving the talk stores it.
 package program
 
 import (
@@ -75,8 +78,8 @@ func NewRoutes(o Options) *Routes {
 }
 
 type programChange struct {
-	Revision int64        `json:"revision" doc:"The revision that was edited; 0 for a new program."`
-	Talks    []talks.Talk `json:"talks" rule:"max=120" doc:"Empty to remove the program."`
+	Revision int64      `json:"revision" doc:"The revision that was edited; 0 for a new program."`
+	Talks    []fileTalk `json:"talks" rule:"max=120" doc:"Empty to remove the program."`
 }
 
 type talkChoice struct {
@@ -175,7 +178,7 @@ func (r *Routes) Operations() []api.Operation {
 			Path:    path + "/decision",
 			Access:  api.Owner,
 			Since:   state.CommandSet070,
-			Summary: "Say whether a talk is one whose speaker has refused a recording.",
+			Summary: "Say whether talks that are in doubt may be published.",
 		}, r.decide),
 		r.importOperation("importTalks", path+"/import", api.Owner),
 	}
@@ -315,7 +318,8 @@ func isUnrecorded(all []talks.Talk, id string) bool {
 
 func (r *Routes) save(c *api.Call, _ *api.None, body *programChange) (talkList, error) {
 	addsDoNotRecord := func(p *snapshot) bool {
-		return slices.ContainsFunc(p.Talks, func(t talks.Talk) bool { return !t.DoNotRecord && isUnrecorded(body.Talks, t.ID) })
+		edited := plainTalks(body.Talks)
+		return slices.ContainsFunc(p.Talks, func(t talks.Talk) bool { return !t.DoNotRecord && isUnrecorded(edited, t.ID) })
 	}
 	if err := r.admitWithdrawal(c, addsDoNotRecord); err != nil {
 		return talkList{}, err
@@ -328,14 +332,18 @@ func (r *Routes) save(c *api.Call, _ *api.None, body *programChange) (talkList, 
 
 // saveEdit replaces a stream's program. If that fails, it still tries to stop the recording of a running
 // talk that the edit marks as DoNotRecord.
-func (r *Routes) saveEdit(c *api.Call, revision int64, edited []talks.Talk) (talkList, error) {
+func (r *Routes) saveEdit(c *api.Call, revision int64, edited []fileTalk) (talkList, error) {
 	event, err := r.o.Store.Event(c.Context(), c.Video.Channel.ID)
+	var change eventChange
 	if err == nil {
-		room := talks.Room{ID: c.Video.ID, UUID: c.Video.UUID, Program: talks.Program{Revision: revision, Talks: edited}}
-		err = saveChange(c.Context(), r.o.Store, event, editOf(event, room))
+		change = importedEditOf(event, talks.Room{ID: c.Video.ID, UUID: c.Video.UUID, Revision: revision}, edited)
+		err = saveChange(c.Context(), r.o.Store, event, change)
 	}
 	if err != nil {
-		return talkList{}, cmp.Or(r.stopRecordingIfMarked(c, edited), err)
+		return talkList{}, cmp.Or(r.stopRecordingIfMarked(c, plainTalks(edited)), err)
+	}
+	if err := moveStartTimes(c, event, change); err != nil {
+		return talkList{}, err
 	}
 	return r.list(c, nil, nil)
 }
@@ -370,7 +378,7 @@ func (r *Routes) startTalk(c *api.Call, talk talks.Talk) error {
 }
 
 // normalize validates and sorts a program, and gives new talks an ID.
-func normalize(all []talks.Talk) error {
+func normalize(all []fileTalk) error {
 	seen := map[string]bool{}
 	for i := range all {
 		t := &all[i]
@@ -390,7 +398,7 @@ func normalize(all []talks.Talk) error {
 		}
 		seen[t.ID] = true
 	}
-	sortTalks(all)
+	sortFileTalks(all)
 	return nil
 }
 
@@ -398,6 +406,10 @@ func plausible(t time.Time) bool { return t.Year() >= 1970 && t.Year() <= 2200 }
 
 func sortTalks(all []talks.Talk) {
 	slices.SortStableFunc(all, func(a, b talks.Talk) int { return a.Start.Compare(b.Start) })
+}
+
+func sortFileTalks(all []fileTalk) {
+	slices.SortStableFunc(all, func(a, b fileTalk) int { return a.Start.Compare(b.Start) })
 }
 
 // start starts the chosen talk. An empty choice finishes the current talk.

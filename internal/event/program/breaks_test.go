@@ -87,7 +87,7 @@ func FuzzBreak(f *testing.F) {
 		start := time.Date(2030, 5, 17, 9, 0, 0, 0, time.UTC)
 		for room, talk := range map[string]talks.Talk{"Hall": {Title: "A"}, "Foyer": {Title: title, Speakers: speakers}} {
 			talk.Start, talk.End = start, start
-			assert.NoError(t, im.add(room, talk, false))
+			assert.NoError(t, im.add(room, fileTalk{Talk: talk}, false))
 		}
 		assert.NoError(t, im.copyEntriesToRooms())
 		hasFoyer := slices.ContainsFunc(im.Rooms, func(r importedRoom) bool { return r.Name == "Foyer" })

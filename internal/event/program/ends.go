@@ -3,8 +3,6 @@ package program
 import (
 	"slices"
 	"time"
-
-	"shoal/internal/event/talks"
 )
 
 // defaultLength is the length of a day's last talk in a table without end times.
@@ -17,9 +15,9 @@ func (im *importer) completeTimes() {
 	starts := im.allStarts()
 	for _, room := range im.Rooms {
 		// fillEnds ends each entry at the next one's start, so of two with the same start, the first gets
-		// no length. That must be the break. sortTalks keeps this order among equal starts.
-		slices.SortStableFunc(room.Talks, func(a, b talks.Talk) int { return im.rank(a) - im.rank(b) })
-		sortTalks(room.Talks)
+		// no length. That must be the break. sortFileTalks keeps this order among equal starts.
+		slices.SortStableFunc(room.Talks, func(a, b fileTalk) int { return im.rank(a) - im.rank(b) })
+		sortFileTalks(room.Talks)
 		if im.hasOpenEnds {
 			im.fillEnds(room.Talks, starts)
 		}
@@ -30,12 +28,12 @@ func (im *importer) completeTimes() {
 				im.fitBreak(&room.Talks[i], busy)
 			}
 		}
-		sortTalks(room.Talks)
+		sortFileTalks(room.Talks)
 	}
 }
 
 // rank orders breaks before talks.
-func (im *importer) rank(t talks.Talk) int {
+func (im *importer) rank(t fileTalk) int {
 	if im.isBreak[t.ID] {
 		return 0
 	}
@@ -59,7 +57,7 @@ func (im *importer) allStarts() (starts []time.Time) {
 // fillEnds sets the missing ends of a room's sorted talks. Such a talk lasts until the next one if
 // that starts within maxLength, and otherwise for defaultLength. A break also ends at the next of the
 // file's starts, because a row of another room or without a title may concern this room too.
-func (im *importer) fillEnds(all []talks.Talk, starts []time.Time) {
+func (im *importer) fillEnds(all []fileTalk, starts []time.Time) {
 	const maxLength = 4 * time.Hour
 	for i := range all {
 		t := &all[i]
@@ -95,7 +93,7 @@ func (im *importer) busySpans(room importedRoom) (busy []span) {
 }
 
 // fitBreak shortens a break to its first stretch that is not busy. If it has none, it gets no length.
-func (im *importer) fitBreak(pause *talks.Talk, busy []span) {
+func (im *importer) fitBreak(pause *fileTalk, busy []span) {
 	start, end := pause.Start, pause.End
 	for _, s := range busy {
 		if !s.start.Before(end) {

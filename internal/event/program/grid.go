@@ -99,6 +99,8 @@ func (h *header) gridHeadings() (all []gridHeading) {
 			g.role = splitRole
 		case hasRole:
 			g.role = role
+		case !isAssigned && h.tallies[i].holdsAnswers(): // no room has talks named "yes" and "no"
+			g.role = ignoredColumn
 		}
 		all = append(all, g)
 	}
@@ -216,6 +218,7 @@ func (r *rowReader) addGridRow(rec record) {
 			continue
 		}
 		current := b.readCell(rec)
+		r.consent.read(rec, b, &current)
 		if title == "" {
 			current.cells[titleColumn] = "" // it may be a dash
 			current.borrowTitle()

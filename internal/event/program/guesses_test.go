@@ -61,7 +61,7 @@ func TestCancellationsAreVisible(t *testing.T) {
 		{
 			file:      "Zeit,Titel,Aufzeichnung\n9:00,Tides,ja\n10:00,Maps,entfällt\n11:00,Radios,",
 			want:      all,
-			questions: "unclear_consent 3",
+			questions: "unclear_consent 3 4",
 		},
 	})
 }

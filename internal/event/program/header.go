@@ -33,8 +33,10 @@ type header struct {
 	separator rune
 	columns   layout
 	roles     map[int]column // by position, where the user or the content has overruled the heading
-	above     []string       // the previous row
-	below     []record       // the first rows of talks
+	isChosen  map[int]bool   // by position: the user has chosen its role
+	tallies   *[maxHeadings]tally
+	above     []string // the previous row
+	below     []record // the first rows of talks
 }
 
 // findHeader tries each separator on the first rows, and returns the row in which the most headings

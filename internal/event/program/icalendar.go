@@ -13,7 +13,6 @@ import (
 	ics "github.com/arran4/golang-ical"
 
 	"shoal/internal/catalog/breaktitle"
-	"shoal/internal/event/talks"
 	"shoal/internal/media/charset"
 )
 
@@ -42,7 +41,40 @@ type component map[string]property
 type property struct {
 	value, zone string
 	onward      bool       // RANGE=THISANDFUTURE: a change also applies to the later occurrences
-	repeats     []property // the further lines of RDATE and EXDATE
+	repeats     []property // the further lines of RDATE and EXDATE, and all of otherText
+}
+
+// otherText is the key in a component for the whole lines that may have remarks about recording.
+const otherText = ""
+
+// mayHaveRemark reports whether a property is free text, or an extension that is named after recording.
+func mayHaveRemark(name string) bool {
+	return slices.Contains([]string{"DESCRIPTION", "X-ALT-DESC", "COMMENT", "X-WR-CALDESC"}, name) ||
+		strings.HasPrefix(name, "X-") && wordingOf(name).has(recordingWord|headingWord)
+}
+
+func (c component) addOtherText(line string) {
+	const maxLines = 100 // bounds the memory
+	p := c[otherText]
+	if len(p.repeats) < maxLines {
+		p.repeats = append(p.repeats, property{value: line})
+	}
+	c[otherText] = p
+}
+
+// statement returns what an event, or the calendar itself, says about recording.
+func (c component) statement() statement {
+	s := readTitle(c.text("SUMMARY"))
+	s.add(readTitle(c.text("CATEGORIES")))
+	for _, p := range c[otherText].repeats {
+		name, value, _ := strings.Cut(p.value, ":") // the parameters of a description may hold a colon, and text
+		name, _, _ = strings.Cut(name, ";")
+		value = ics.FromText(strings.TrimSpace(value))
+		name = strings.TrimPrefix(strings.ToUpper(name), "X-")
+		said, _ := guessField(name, value).read(value, c.title()) // a guess refuses nothing
+		s.add(said)
+	}
+	return s
 }
 
 func (c component) text(name string) string { return c[name].value }
@@ -159,6 +191,9 @@ func (p *calendarParser) parseLine(line string) error {
 		return nil
 	}
 	name, rest := strings.ToUpper(line[:i]), strings.TrimSpace(line[i:])
+	if len(p.open) > 0 && mayHaveRemark(name) {
+		p.open[len(p.open)-1].addOtherText(line)
+	}
 	switch {
 	case len(p.events) > maxFileTalks:
 		return errTooMany
@@ -189,6 +224,9 @@ func (p *calendarParser) endComponent(isEvent bool) {
 		return
 	}
 	im := p.importer
+	if len(p.open) == 0 {
+		im.generalRemarks.add(c.statement())
+	}
 	mayBeZoneRule := len(p.open) == 2 // a rule is inside VCALENDAR and VTIMEZONE
 	if !mayBeZoneRule || len(im.observances) >= maxObservances {
 		return
@@ -231,7 +269,8 @@ func (c component) title() string {
 // addEvent adds a VEVENT as a talk, or as several if it repeats. It leaves out cancelled, all-day and
 // untitled events, unless the user wants them.
 func (c *calendarReader) addEvent(e component) (err error) {
-	t := talks.Talk{ID: cmp.Or(e.text("UID"), e.rawTitle()), Title: e.title(), Abstract: importAbstract(e.text("DESCRIPTION"))}
+	t := fileTalk{ID: cmp.Or(e.text("UID"), e.rawTitle()), Title: e.title(), Abstract: importAbstract(e.text("DESCRIPTION"))}
+	t.statement = e.statement()
 	isWanted := c.choice().includes()
 	hasOnlyDate := len(e.text("DTSTART")) == len(calendarDateLayout)
 	switch {
@@ -287,7 +326,7 @@ func (c *calendarReader) eventTimes(e component) (start, end time.Time, err erro
 }
 
 // addWholeDays adds an event that has dates without times. Without an end, it lasts for one day.
-func (c *calendarReader) addWholeDays(e component, t talks.Talk) (err error) {
+func (c *calendarReader) addWholeDays(e component, t fileTalk) (err error) {
 	if t.Start, err = time.ParseInLocation(calendarDateLayout, e.text("DTSTART"), c.defaults.zone); err != nil {
 		return fmt.Errorf("%q has an invalid DTSTART", t.Title)
 	}

@@ -11,7 +11,6 @@ import (
 
 	ics "github.com/arran4/golang-ical"
 
-	"shoal/internal/event/talks"
 	"shoal/internal/media/charset"
 )
 
@@ -68,8 +67,8 @@ type importedColumn struct {
 }
 
 type importedRoom struct {
-	Name  string       `json:"name"`
-	Talks []talks.Talk `json:"talks"`
+	Name  string     `json:"name"`
+	Talks []fileTalk `json:"talks"`
 }
 
 // importer collects the talks of a file.
@@ -78,13 +77,14 @@ type importer struct {
 	defaults defaults
 
 	// The talks so far.
-	ids           map[string]int          // how often each of the file's IDs has occurred
-	isBreak       map[string]bool         // by ID
-	isRefused     map[string]bool         // by ID: the file itself forbids a recording
-	isGuessedRoom map[string]bool         // by name; see noteGuessedRooms
-	places        map[entryKey]entryPlace // finds the talk that an earlier row has added
-	reserved      []span                  // the times of rows that were left out
-	hasOpenEnds   bool                    // a talk without an end lasts until the next one
+	ids            map[string]int          // how often each of the file's IDs has occurred
+	isBreak        map[string]bool         // by ID
+	isRefused      map[string]bool         // by ID: the file itself forbids a recording
+	isGuessedRoom  map[string]bool         // by name; see noteGuessedRooms
+	places         map[entryKey]entryPlace // finds the talk that an earlier row has added
+	reserved       []span                  // the times of rows that were left out
+	hasOpenEnds    bool                    // a talk without an end lasts until the next one
+	generalRemarks statement               // about recording, and about no talk in particular
 
 	// The report for the preview.
 	listed     []*importedRow          // parse copies them to Rows at the end
@@ -157,6 +157,7 @@ func parse(data []byte, d defaults) (importedProgram, error) {
 	}
 	im.completeTimes()
 	im.addFinalQuestions()
+	im.stateConsents()
 	return im.importedProgram, nil
 }
 
@@ -193,7 +194,7 @@ func (im *importer) readScheduleOrTable(data []byte) error {
 }
 
 // checkLimits counts a talk toward the limits of a file.
-func (im *importer) checkLimits(t talks.Talk) error {
+func (im *importer) checkLimits(t fileTalk) error {
 	im.talkCount++
 	im.abstractBytes += len(t.Abstract)
 	switch {

@@ -47,7 +47,7 @@ func TestMarkedBreakIsStored(t *testing.T) {
 			c := newConference(t, true)
 			rooms := c.read(file)
 			rooms[0].BreakChoices = []breakChoice{{Talk: rooms[0].Talks[1].ID, IsBreak: true}}
-			_, change := mergeFile(c.event("A"), rooms, nil, conferenceRooms)
+			_, change := mergeFile(c.event("A"), mergeRequest{Rooms: rooms}, conferenceRooms)
 			assert.NoError(t, saveChange(t.Context(), c.store, c.event("A"), change))
 			tt.then(c)
 			stored, err := c.store.Get(t.Context(), conferenceRooms["A"])

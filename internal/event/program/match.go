@@ -58,7 +58,7 @@ func newMatcher(e talks.Event, rooms []fileRoom) *matcher {
 		room := &rooms[i]
 		for _, t := range room.Talks {
 			if !slices.Contains(room.Breaks, t.ID) {
-				m.entries = append(m.entries, &fileEntry{candidate: newCandidate(room.Stream, t), in: room})
+				m.entries = append(m.entries, &fileEntry{candidate: newCandidate(room.Stream, t.Talk), in: room})
 			}
 		}
 	}

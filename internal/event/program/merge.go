@@ -18,7 +18,8 @@ type fileRoom struct {
 	Name         string        `json:"name" rule:"max=200"`
 	Stream       string        `json:"stream" rule:"max=36" doc:"UUID of the room's stream, if it has one. Saving needs it."`
 	Skip         bool          `json:"skip" doc:"The room is not imported. Its talks only show where a refused talk has gone."`
-	Talks        []talks.Talk  `json:"talks"`
+	FindStream   bool          `json:"findStream" doc:"In a preview, look for the stream that has this room's talks under another name."`
+	Talks        []fileTalk    `json:"talks"`
 	Breaks       []string      `json:"breaks" doc:"As in readProgram."`
 	BreakChoices []breakChoice `json:"breakChoices" rule:"max=240" doc:"The organizer's corrections. They never clear a refusal."`
 }
@@ -30,6 +31,7 @@ type breakChoice struct {
 
 // mergedRoom is the program that an import results in.
 type mergedRoom struct {
+	Stream string       `json:"stream,omitempty" doc:"UUID of the stream whose program is replaced."`
 	Talks  []talks.Talk `json:"talks"`
 	Breaks []string     `json:"breaks" doc:"The IDs of the talks that have doNotRecord only because they are breaks."`
 }
@@ -37,6 +39,7 @@ type mergedRoom struct {
 type mergedProgram struct {
 	Rooms     []mergedRoom      `json:"rooms" doc:"One for each room of the request. A skipped room has no talks."`
 	Questions []refusalQuestion `json:"questions" doc:"The refusals that could not be matched to exactly one talk."`
+	Doubts    []consentDoubt    `json:"doubts" doc:"The talks whose consent is unclear. They are recorded privately until consentAnswers or decideTalk says otherwise."`
 	Saved     bool              `json:"saved" doc:"False for a preview, and while a question has no answer."`
 	EventName *string           `json:"eventName,omitempty" doc:"The name that the event had before this import. Absent until every node is upgraded."`
 }
@@ -47,10 +50,16 @@ func (p mergedProgram) hasOpenQuestions() bool {
 
 // mergeFile merges a file's rooms into an event. The change must not be saved while a question is open.
 // streams has the video IDs of the rooms, by UUID.
-func mergeFile(e talks.Event, rooms []fileRoom, answers []refusalAnswer, streams map[string]int64) (mergedProgram, eventChange) {
+func mergeFile(e talks.Event, request mergeRequest, streams map[string]int64) (mergedProgram, eventChange) {
+	rooms := request.Rooms
 	m := newMatcher(e, rooms)
-	result := mergedProgram{Rooms: []mergedRoom{}, Questions: m.match(answers)}
-	change := eventChange{allowed: map[roomTalk]bool{}}
+	result := mergedProgram{Rooms: []mergedRoom{}, Questions: m.match(request.Answers)}
+	change := eventChange{allowed: map[roomTalk]bool{}, statements: map[roomTalk]statement{}, consented: map[roomTalk]bool{}}
+	answers := map[consentAnswer]bool{}
+	for _, a := range request.ConsentAnswers {
+		answers[a] = true
+	}
+	recorded := map[roomTalk]consentDoubt{}
 	for i := range rooms {
 		room := &rooms[i]
 		refused := m.filter(func(e *fileEntry) bool { return e.in == room && len(e.refusals) > 0 })
@@ -60,8 +69,15 @@ func mergeFile(e talks.Event, rooms []fileRoom, answers []refusalAnswer, streams
 			continue
 		}
 		stored := programOf(e, room.Stream)
-		merged := roomMerge{file: room, stored: stored, refused: refused, keepsRefusals: e.KeepsRefusals}.run()
+		merged, ids := roomMerge{file: room, stored: stored, refused: refused, answers: answers, keepsRefusals: e.KeepsRefusals}.run()
 		result.Rooms = append(result.Rooms, merged)
+		for _, t := range room.Talks {
+			key := roomTalk{room: room.Stream, talk: ids[t.ID]}
+			change.statements[key], change.consented[key] = t.statement, answers[consentAnswer{Talk: t.ID}]
+			if !isUnrecorded(merged.Talks, key.talk) {
+				recorded[key] = consentDoubt{Talk: t.ID, Room: room.Name, Title: t.Title, Speakers: t.Speakers, Start: t.Start}
+			}
+		}
 		program := talks.Program{Revision: stored.Revision, Talks: merged.Talks}
 		change.rooms = append(change.rooms, talks.Room{ID: streams[room.Stream], UUID: room.Stream, Program: program})
 		for _, t := range merged.Talks {
@@ -74,6 +90,7 @@ func mergeFile(e talks.Event, rooms []fileRoom, answers []refusalAnswer, streams
 	if !e.KeepsRefusals { // during an upgrade, a refusal cannot be stored apart from a program
 		change.added = nil
 	}
+	result.Doubts = listDoubts(change.planConsents(e), recorded)
 	return result, change
 }
 
@@ -98,15 +115,17 @@ type roomMerge struct {
 	file          *fileRoom
 	stored        talks.Program
 	refused       []*fileEntry // the room's entries that a refusal is about
-	keepsRefusals bool         // false during an upgrade, while only programs can store refusals
+	answers       map[consentAnswer]bool
+	keepsRefusals bool // false during an upgrade, while only programs can store refusals
 }
 
 // run returns the room's new program. A talk that is already there keeps its ID, and its abstract if the
-// file has none. The running talk stays, even if the file lacks it.
-func (m roomMerge) run() mergedRoom {
+// file has none. The running talk stays, even if the file lacks it. ids maps the file's IDs to the program's.
+func (m roomMerge) run() (merged mergedRoom, ids map[string]string) {
 	pairs, unpaired := m.pair()
-	merged := mergedRoom{Talks: []talks.Talk{}, Breaks: []string{}}
-	for _, t := range m.file.Talks {
+	merged, ids = mergedRoom{Stream: m.file.Stream, Talks: []talks.Talk{}, Breaks: []string{}}, map[string]string{}
+	for _, entry := range m.file.Talks {
+		t := entry.Talk
 		old, isStored := pairs[t.ID]
 		isBreak := m.isBreak(t, old)
 		t.DoNotRecord = m.isRefused(t) || isBreak
@@ -116,6 +135,7 @@ func (m roomMerge) run() mergedRoom {
 		} else {
 			t.ID = m.unusedID(t.ID)
 		}
+		ids[entry.ID] = t.ID
 		if i := slices.IndexFunc(m.file.BreakChoices, func(c breakChoice) bool { return c.Talk == t.ID }); i >= 0 && allowsChoice {
 			isBreak = m.file.BreakChoices[i].IsBreak
 			t.DoNotRecord = isBreak
@@ -134,12 +154,12 @@ func (m roomMerge) run() mergedRoom {
 		}
 	}
 	sortTalks(merged.Talks)
-	return merged
+	return merged, ids
 }
 
-// isRefused reports whether the file or the event has a refusal for one of the file's talks.
+// isRefused reports whether the file, an answer or the event has a refusal for one of the file's talks.
 func (m roomMerge) isRefused(t talks.Talk) bool {
-	isMarked := t.DoNotRecord && !slices.Contains(m.file.Breaks, t.ID)
+	isMarked := t.DoNotRecord && !slices.Contains(m.file.Breaks, t.ID) || m.answers[consentAnswer{Talk: t.ID, Refused: true}]
 	return isMarked || slices.ContainsFunc(m.refused, func(e *fileEntry) bool { return e.ID == t.ID })
 }
 
@@ -165,7 +185,7 @@ func (m roomMerge) unusedID(id string) string {
 
 // pair returns the stored version of the file's talks, by their IDs, and the stored talks that are left.
 func (m roomMerge) pair() (pairs map[string]talks.Talk, unpaired []talks.Talk) {
-	stored, imported := m.candidates(m.stored.Talks), m.candidates(m.file.Talks)
+	stored, imported := m.candidates(m.stored.Talks), m.candidates(plainTalks(m.file.Talks))
 	pairs = map[string]talks.Talk{}
 	// Each rule is tried for all talks before the next, so that a weak match cannot take a stored talk
 	// away from a better one.
@@ -196,7 +216,25 @@ func (m roomMerge) pairingRules() []func(old, t candidate) bool {
 	sameName := func(old, t candidate) bool { return old.name.isSame(t.name) && m.mayPair(old, t) }
 	sameID := func(old, t candidate) bool { return old.ID == t.ID && m.mayPair(old, t) }
 	sameTitle := func(old, t candidate) bool { return old.name.title == t.name.title && m.mayPair(old, t) }
-	return []func(old, t candidate) bool{m.hasRefusalOf, equalNameAndStart, sameIDAndName, sameName, sameID, sameTitle, isRenamedBreak}
+	relatedAtStart := func(old, t candidate) bool {
+		return old.Start.Equal(t.Start) && old.name.isRelated(t.name) && m.mayRename(old, t)
+	}
+	similarName := func(old, t candidate) bool { return old.name.isSimilar(t.name) && m.mayRename(old, t) }
+	// The running talk would otherwise stay beside the one that has taken its place.
+	replacesRunning := func(old, t candidate) bool {
+		isRunning := m.stored.Now != nil && m.stored.Now.ID == old.ID
+		return isRunning && old.Start.Equal(t.Start) && old.name.speakersFit(t.name) && m.mayRename(old, t)
+	}
+	return []func(old, t candidate) bool{
+		m.hasRefusalOf, equalNameAndStart, sameIDAndName, sameName, sameID, sameTitle,
+		relatedAtStart, similarName, isRenamedBreak, replacesRunning,
+	}
+}
+
+// mayRename is like mayPair for a talk under another title, which must also be of the same kind and event.
+func (m roomMerge) mayRename(old, t candidate) bool {
+	isSameKind := old.IsBreak() == slices.Contains(m.file.Breaks, t.ID)
+	return isSameKind && old.Start.Sub(t.Start).Abs() <= talks.EventSpan && m.mayPair(old, t)
 }
 
 func (m roomMerge) candidates(all []talks.Talk) (result []candidate) {
@@ -213,8 +251,12 @@ func (m roomMerge) hasRefusalOf(old, t candidate) bool {
 }
 
 // mayPair reports whether t may be the new version of old. If old is refused, t must be too. Otherwise the
-// matcher has found t to be another talk, which must not inherit the ID and DoNotRecord of old.
+// matcher has found t to be another talk, which must not inherit the ID and DoNotRecord of old. Nor may
+// a speaker's refusal take over the ID of a break, which would remain one.
 func (m roomMerge) mayPair(old, t candidate) bool {
+	if old.IsBreak() && !slices.Contains(m.file.Breaks, t.ID) {
+		return !slices.ContainsFunc(m.file.Talks, func(entry fileTalk) bool { return entry.ID == t.ID && entry.speakerMayRefuse() })
+	}
 	return !old.Talk.IsRefused() || m.isRefused(t.Talk)
 }
 

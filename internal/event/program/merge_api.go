@@ -1,6 +1,7 @@
 package program
 
 import (
+	"context"
 	"fmt"
 	"net/http"
 	"slices"
@@ -16,21 +17,23 @@ import (
 const (
 	maxRoomTalks     = 120
 	maxImportedRooms = 24
-	// maxMergeValues limits the commas and colons in a mergeRequest. A talk has 14.
-	maxMergeValues = 20 * maxFileTalks
+	// maxMergeValues limits the commas and colons in a mergeRequest. A talk has up to 22, with its consent and an answer.
+	maxMergeValues = 30 * maxFileTalks
 )
 
 type mergeRequest struct {
-	Rooms   []fileRoom      `json:"rooms" rule:"required" doc:"All rooms of the file, as readProgram returns them."`
-	Answers []refusalAnswer `json:"answers"`
-	Save    bool            `json:"save" doc:"False for a preview."`
+	Rooms          []fileRoom      `json:"rooms" rule:"required" doc:"All rooms of the file, as readProgram returns them."`
+	Answers        []refusalAnswer `json:"answers"`
+	ConsentAnswers []consentAnswer `json:"consentAnswers" doc:"Optional. A talk without an answer is saved in doubt."`
+	Save           bool            `json:"save" doc:"False for a preview."`
 
 	EventName *string `json:"eventName" rule:"line,max=200" doc:"The name of the event, or empty for none. Omit it to keep the stored name."`
 }
 
 type doubtDecision struct {
-	Talk    string `json:"talk" rule:"required,max=64" doc:"The ID of a talk that getTalks lists under doubts."`
-	Refused bool   `json:"refused" doc:"True marks the talk doNotRecord. False lets it be published; a replay that exists stays private."`
+	Talk    string   `json:"talk" rule:"required,max=64" doc:"The ID of a talk that getTalks lists under doubts."`
+	Others  []string `json:"others" rule:"max=120" doc:"The IDs of further talks that get the same answer."`
+	Refused bool     `json:"refused" doc:"True marks the talk doNotRecord. False lets it be published; a replay that exists stays private."`
 }
 
 // mergeOperation has a handler of its own, because a whole conference exceeds the usual limits of a body.
@@ -67,15 +70,18 @@ func (r *Routes) merge(c *api.Call) error {
 	if err != nil {
 		return err
 	}
-	streams, err := streamsOf(c, request)
-	if err != nil {
-		return err
-	}
 	event, err := r.o.Store.Event(c.Context(), c.Channel.ID)
 	if err != nil {
 		return err
 	}
-	merged, change := mergeFile(event, request.Rooms, request.Answers, streams)
+	if !request.Save {
+		findStreams(event, request.Rooms)
+	}
+	streams, err := streamsOf(c, request)
+	if err != nil {
+		return err
+	}
+	merged, change := mergeFile(event, request, streams)
 	merged.EventName, err = r.storedEventName(c.Context(), c.Channel.ID, change)
 	if err != nil {
 		return err
@@ -89,6 +95,9 @@ func (r *Routes) merge(c *api.Call) error {
 		}
 	}
 	if err := saveChange(c.Context(), r.o.Store, event, change); err != nil {
+		return err
+	}
+	if err := moveStartTimes(c, event, change); err != nil {
 		return err
 	}
 	if err := r.saveEventName(c.Context(), c.Channel.ID, change, request.EventName); err != nil {
@@ -114,6 +123,7 @@ func readMergeRequest(c *api.Call) (request mergeRequest, err error) {
 		return request, api.ConvertDecodeError(err, "body")
 	}
 	for _, room := range request.Rooms {
+		room.removeUnclearSuffixes()
 		if err := normalize(room.Talks); err != nil {
 			return request, err
 		}
@@ -146,8 +156,8 @@ func streamsOf(c *api.Call, request mergeRequest) (map[string]int64, error) {
 	return streams, nil
 }
 
-// decide stores a person's answer to whether a talk in doubt (see talks.Doubt) is the refused one. If so,
-// the talk gets DoNotRecord. Otherwise it may be published.
+// decide stores a person's answer about talks in doubt. If their speakers have refused, they get
+// DoNotRecord. Otherwise they may be published.
 func (r *Routes) decide(c *api.Call, _ *api.None, body *doubtDecision) (talkList, error) {
 	refuses := func(p *snapshot) bool { return body.Refused && !isUnrecorded(p.Talks, body.Talk) }
 	if err := r.admitWithdrawal(c, refuses); err != nil {
@@ -157,19 +167,38 @@ func (r *Routes) decide(c *api.Call, _ *api.None, body *doubtDecision) (talkList
 	if err != nil {
 		return talkList{}, err
 	}
-	program := programOf(event, c.Video.UUID)
-	i := slices.IndexFunc(program.Talks, func(t talks.Talk) bool { return t.ID == body.Talk })
-	if i < 0 {
-		return talkList{}, api.Invalid("talk", "is not in the program")
+	program, ids := programOf(event, c.Video.UUID), append(body.Others, body.Talk)
+	for _, id := range ids {
+		if !slices.ContainsFunc(program.Talks, func(t talks.Talk) bool { return t.ID == id }) {
+			return talkList{}, api.Invalid("talk", "is not in the program")
+		}
 	}
 	if body.Refused {
-		edited := slices.Clone(program.Talks)
-		edited[i].DoNotRecord = true
+		var edited []fileTalk
+		for _, t := range program.Talks {
+			t.DoNotRecord = t.DoNotRecord || slices.Contains(ids, t.ID)
+			edited = append(edited, fileTalk{Talk: t})
+		}
 		return r.saveEdit(c, program.Revision, edited)
 	}
-	change := eventChange{allowed: map[roomTalk]bool{{room: c.Video.UUID, talk: body.Talk}: true}}
-	if err := saveChange(c.Context(), r.o.Store, event, change); err != nil {
+	if err := allowTalks(c.Context(), r.o.Store, event, &c.Video, ids); err != nil {
 		return talkList{}, err
 	}
 	return r.list(c, nil, nil)
+}
+
+// allowTalks answers the question that talks.Store.OpenDoubts lists for each talk. A talk that is told
+// apart from a refusal may then still have an unclear consent.
+func allowTalks(ctx context.Context, store *talks.Store, e talks.Event, room *catalog.Video, ids []string) error {
+	doubts, err := store.OpenDoubts(ctx, room.ID)
+	if err != nil {
+		return err
+	}
+	change := eventChange{allowed: map[roomTalk]bool{}, consented: map[roomTalk]bool{}}
+	for _, id := range ids {
+		key := roomTalk{room: room.UUID, talk: id}
+		change.consented[key] = slices.ContainsFunc(doubts, func(d talks.OpenDoubt) bool { return d.Talk == id && d.UnclearConsent })
+		change.allowed[key] = !change.consented[key]
+	}
+	return saveChange(ctx, store, e, change)
 }

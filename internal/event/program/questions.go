@@ -5,8 +5,6 @@ import (
 	"slices"
 	"strings"
 	"time"
-
-	"shoal/internal/event/talks"
 )
 
 // Questions about a result that is possible, but unlikely to be what the file means.
@@ -24,7 +22,7 @@ const (
 )
 
 type importQuestion struct {
-	Code    string   `json:"code" enum:"far_year,times_restart,no_length,overlap,odd_room,unsure_break,unreadable,maybe_cancelled,unclear_consent,unknown_column" doc:"far_year: the date is far from the parameter date, or else from today; see year. times_restart: the row starts before the one above it; see newDays. no_length: the talk ends when it starts. overlap: the talk shares time with another in its room. odd_room: the room is named like a person, a file or a column, or is only an unknown heading; see columns. unsure_break: the title could be that of a break or a talk; see rows. unreadable: see partial. maybe_cancelled: the row mentions a cancellation, or has an unusual status; see rows. unclear_consent: the talk is recorded, but its cell for that is neither yes nor no. unknown_column: a list has no speakers, and columns with unknown headings; see columns."`
+	Code    string   `json:"code" enum:"far_year,times_restart,no_length,overlap,odd_room,unsure_break,unreadable,maybe_cancelled,unclear_consent,unknown_column" doc:"far_year: the date is far from the parameter date, or else from today; see year. times_restart: the row starts before the one above it; see newDays. no_length: the talk ends when it starts. overlap: the talk shares time with another in its room. odd_room: the room is named like a person, a file or a column, or is only an unknown heading; see columns. unsure_break: the title could be that of a break or a talk; see rows. unreadable: see partial. maybe_cancelled: the row mentions a cancellation, or has an unusual status; see rows. unclear_consent: the talk will be in doubt; see its consent. unknown_column: a list has no speakers, and columns with unknown headings; see columns."`
 	Rows    []string `json:"rows" doc:"The IDs of the rows in question. For odd_room, the first row of each room."`
 	Columns []int    `json:"columns,omitempty" doc:"For unknown_column, the IDs of the columns in question."`
 }
@@ -107,7 +105,7 @@ func (im *importer) addFinalQuestions() {
 // of all speakers, as plainWord returns them.
 func (im *importer) askAboutRoom(room importedRoom, speakers map[string]bool) {
 	// The question points to a row, so find the first one that is listed under this room.
-	own := slices.IndexFunc(room.Talks, func(t talks.Talk) bool { return im.rowOf[t.ID].Room == room.Name })
+	own := slices.IndexFunc(room.Talks, func(t fileTalk) bool { return im.rowOf[t.ID].Room == room.Name })
 	if own < 0 || plainWord(room.Name) == "" {
 		return
 	}
@@ -118,8 +116,8 @@ func (im *importer) askAboutRoom(room importedRoom, speakers map[string]bool) {
 }
 
 // askAboutOverlaps asks about those of a room's sorted talks that start before an earlier one has ended.
-func (im *importer) askAboutOverlaps(all []talks.Talk) {
-	var endsLast talks.Talk
+func (im *importer) askAboutOverlaps(all []fileTalk) {
+	var endsLast fileTalk
 	for _, t := range all {
 		if im.isBreak[t.ID] || t.End.Equal(t.Start) {
 			continue
@@ -149,7 +147,7 @@ func isPlaceWord(word string) bool {
 }
 
 // holdsFiles reports whether most of a room's titles are the names of files.
-func holdsFiles(all []talks.Talk) bool {
+func holdsFiles(all []fileTalk) bool {
 	files := 0
 	for _, t := range all {
 		if fileName.MatchString(t.Title) {

@@ -39,6 +39,8 @@ func newConference(t *testing.T, isUpgraded bool) *conference {
 		talks.Register(reg)
 		if isUpgraded {
 			talks.RegisterRefusals(reg)
+			talks.RegisterScreening(reg)
+			talks.RegisterConsent(reg)
 		}
 	})
 	c := &conference{t: t, db: db, store: talks.New(db, db)}
@@ -74,11 +76,19 @@ func (c *conference) read(rows string) []fileRoom {
 		cells := append(strings.Split(row, ","), "", "")
 		file += fmt.Sprintf("%s,%s:00,%s,%s,%s\n", cells[0], cells[1], cells[2], cells[3], cmp.Or(cells[4], "2030-05-17"))
 	}
+	return c.readFile(file)
+}
+
+func (c *conference) readFile(file string) []fileRoom {
+	c.t.Helper()
 	imported, err := parse([]byte(file), defaults{zone: time.UTC})
 	assert.NoError(c.t, err)
 	var rooms []fileRoom
 	for _, room := range imported.Rooms {
 		rooms = append(rooms, fileRoom{Name: room.Name, Stream: room.Name, Talks: room.Talks, Breaks: imported.Breaks})
+	}
+	for i := range rooms {
+		rooms[i].removeUnclearSuffixes()
 	}
 	return rooms
 }
@@ -94,7 +104,7 @@ func (c *conference) importRooms(rows, only string, choices ...string) {
 		}
 	}
 	e := c.event(rooms[0].Name)
-	preview, _ := mergeFile(e, rooms, nil, conferenceRooms)
+	preview, _ := mergeFile(e, mergeRequest{Rooms: rooms}, conferenceRooms)
 	if len(preview.Questions) != len(choices) || preview.hasOpenQuestions() != (len(choices) > 0) {
 		c.t.Fatalf("got the questions %+v, want %d", preview.Questions, len(choices))
 	}
@@ -111,7 +121,7 @@ func (c *conference) importRooms(rows, only string, choices ...string) {
 		}
 		answers = append(answers, answer)
 	}
-	merged, change := mergeFile(e, rooms, answers, conferenceRooms)
+	merged, change := mergeFile(e, mergeRequest{Rooms: rooms, Answers: answers}, conferenceRooms)
 	if merged.hasOpenQuestions() {
 		c.t.Fatalf("%q does not answer %+v", choices, merged.Questions)
 	}
@@ -121,9 +131,19 @@ func (c *conference) importRooms(rows, only string, choices ...string) {
 func (c *conference) tryEdit(room string, edit func([]talks.Talk) []talks.Talk) error {
 	e := c.event(room)
 	p := programOf(e, room)
-	p.Talks = edit(slices.Clone(p.Talks))
-	assert.NoError(c.t, normalize(p.Talks))
-	return saveChange(c.t.Context(), c.store, e, editOf(e, talks.Room{ID: conferenceRooms[room], UUID: room, Program: p}))
+	var edited []fileTalk
+	for _, t := range edit(slices.Clone(p.Talks)) {
+		edited = append(edited, fileTalk{Talk: t})
+	}
+	return c.put(room, edited)
+}
+
+// put saves a program as putTalks does.
+func (c *conference) put(room string, all []fileTalk) error {
+	e := c.event(room)
+	assert.NoError(c.t, normalize(all))
+	stream := talks.Room{ID: conferenceRooms[room], UUID: room, Revision: programOf(e, room).Revision}
+	return saveChange(c.t.Context(), c.store, e, importedEditOf(e, stream, all))
 }
 
 func (c *conference) edit(room string, edit func([]talks.Talk) []talks.Talk) {
@@ -361,7 +381,7 @@ func TestBreakChoicesClearNoRefusal(t *testing.T) {
 	for i, talk := range rooms[0].Talks {
 		rooms[0].BreakChoices = append(rooms[0].BreakChoices, breakChoice{Talk: talk.ID, IsBreak: i == 1})
 	}
-	_, change := mergeFile(c.event("A"), rooms, nil, conferenceRooms)
+	_, change := mergeFile(c.event("A"), mergeRequest{Rooms: rooms}, conferenceRooms)
 	assert.NoError(t, saveChange(t.Context(), c.store, c.event("A"), change))
 	c.expect("A Tides", "A Maps")
 }
@@ -411,7 +431,7 @@ func TestMarksOfEarlierRelease(t *testing.T) {
 			c := newConference(t, true)
 			for _, room := range c.read(firstProgram + "|A,12,Lunch") {
 				room.Talks[0].DoNotRecord = room.Name == "A"
-				assert.NoError(t, c.store.Save(t.Context(), conferenceRooms[room.Name], 0, room.Talks))
+				assert.NoError(t, c.store.Save(t.Context(), conferenceRooms[room.Name], 0, plainTalks(room.Talks)))
 			}
 			run(c)
 		})

@@ -17,7 +17,6 @@ var (
 		annule annulee reporte reportee cancelado cancelada aplazado aplazada suspendido suspendida
 		annullato annullata rinviato rinviata adiado adiada`)
 	statusHeadings = strings.Fields(`status state statut etat estado stato situacao`)
-	yesWords       = strings.Fields(`yes y x 1 true ok ja j wahr oui o vrai si s sim vero verdadero verdadeiro`)
 )
 
 func isCancellation(text string) bool { return slices.Contains(cancellations, plainWord(text)) }
@@ -30,12 +29,6 @@ func mentionsCancellation(text string) bool {
 		}
 	}
 	return false
-}
-
-// isUnclearConsent reports whether a cell under a heading such as Recording is neither a yes nor a no.
-func isUnclearConsent(text string) bool {
-	isTick := strings.ContainsAny(text, "✓✔✅☑")
-	return text != "" && !isNo(text) && !isTick && !slices.Contains(yesWords, plainWord(text)) && !fileName.MatchString(text)
 }
 
 // readRemarks notes what the cells of a list's record say besides the talk's fields.
@@ -88,9 +81,6 @@ func (t *table) askAboutRemarks(r *row) {
 	isMentioned := slices.ContainsFunc([]string{c[roomColumn], c[speakersColumn], c[kindColumn], r.status}, mentionsCancellation)
 	if hasOtherStatus || isMentioned || r.hasCancellingRemark || isCancellation(c[abstractColumn]) {
 		t.ask(askCancelled, t.row)
-	}
-	if id := t.row.Talks[0]; isUnclearConsent(c[consentColumn]) && !t.isBreak[id] && !t.isRefused[id] {
-		t.ask(askConsent, t.row)
 	}
 }
 

@@ -49,12 +49,12 @@ func (im *importer) columnID(position int) int { return im.tablesRead*maxHeading
 // assignRoles gives the columns that the user has explained their meanings, and sets aside those that
 // hold files.
 func (im *importer) assignRoles(h *header) {
-	h.roles = map[int]column{}
+	h.roles, h.isChosen = map[int]column{}, map[int]bool{}
 	for i := range min(len(h.cells), maxHeadings) {
 		role, isChosen := im.defaults.columns[im.columnID(i)]
 		switch {
 		case isChosen:
-			h.roles[i] = role
+			h.roles[i], h.isChosen[i] = role, true
 			maps.DeleteFunc(h.columns, func(_ column, position int) bool { return position == i })
 			if role < columnCount { // the roles beyond it can have several positions, and are only in h.roles
 				h.columns[role] = i

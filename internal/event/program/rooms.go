@@ -3,8 +3,6 @@ package program
 import (
 	"slices"
 	"strings"
-
-	"shoal/internal/event/talks"
 )
 
 // allRoomsNames holds the ways to write "all rooms", as plainWord returns them.
@@ -35,8 +33,8 @@ func (im *importer) copyEntriesToRooms() error {
 }
 
 // separateSharedEntries returns the real rooms, and the entries that belong to no single one.
-func (im *importer) separateSharedEntries() (rooms []importedRoom, shared []talks.Talk) {
-	isTalk := func(t talks.Talk) bool { return !im.isBreak[t.ID] }
+func (im *importer) separateSharedEntries() (rooms []importedRoom, shared []fileTalk) {
+	isTalk := func(t fileTalk) bool { return !im.isBreak[t.ID] }
 	for _, room := range im.Rooms {
 		if meansAllRooms(room.Name) || !slices.ContainsFunc(room.Talks, isTalk) {
 			shared = append(shared, room.Talks...)
@@ -52,12 +50,12 @@ func (im *importer) separateSharedEntries() (rooms []importedRoom, shared []talk
 }
 
 // copyEntry adds a shared entry to each room that is in use then. A break skips the occupied rooms.
-func (im *importer) copyEntry(entry talks.Talk) error {
+func (im *importer) copyEntry(entry fileTalk) error {
 	isSharedBreak := im.isBreak[entry.ID]
 	if !isSharedBreak {
 		im.note(noteAllRooms)
 	}
-	occupiesEntry := func(t talks.Talk) bool { return im.occupies(t, entry) }
+	occupiesEntry := func(t fileTalk) bool { return im.occupies(t, entry) }
 	for _, room := range roomsInUse(im.Rooms, entry) {
 		if isSharedBreak && slices.ContainsFunc(room.Talks, occupiesEntry) {
 			continue
@@ -71,11 +69,11 @@ func (im *importer) copyEntry(entry talks.Talk) error {
 }
 
 // roomsInUse returns the rooms that have something within half a day of an entry, or else all rooms.
-func roomsInUse(rooms []importedRoom, entry talks.Talk) []*importedRoom {
+func roomsInUse(rooms []importedRoom, entry fileTalk) []*importedRoom {
 	var all, inUse []*importedRoom
 	for i := range rooms {
 		all = append(all, &rooms[i])
-		if slices.ContainsFunc(rooms[i].Talks, func(t talks.Talk) bool { return t.Start.Sub(entry.Start).Abs() < day/2 }) {
+		if slices.ContainsFunc(rooms[i].Talks, func(t fileTalk) bool { return t.Start.Sub(entry.Start).Abs() < day/2 }) {
 			inUse = append(inUse, &rooms[i])
 		}
 	}
@@ -88,7 +86,7 @@ func roomsInUse(rooms []importedRoom, entry talks.Talk) []*importedRoom {
 // occupies reports whether a talk takes a break's time, as a long workshop does. Such a room does not
 // get the break. Breaks are unrecorded, and a talk that runs into the time of an unrecorded entry gets
 // a private replay; see talks.Store.Withheld.
-func (im *importer) occupies(t, pause talks.Talk) bool {
+func (im *importer) occupies(t, pause fileTalk) bool {
 	if im.isBreak[t.ID] { // a long one, such as a day's registration, is shortened later
 		return t.Start.Equal(pause.Start)
 	}

@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"io"
 	"slices"
+	"strings"
 
 	"shoal/internal/catalog/breaktitle"
 )
@@ -22,6 +23,10 @@ type row struct {
 
 	status              string // under a heading such as Status
 	hasCancellingRemark bool   // in another column that is left out
+
+	isRefused bool
+	statement statement // about recording its talk
+	asRemark  statement // what a whole record says about recording if it is no talk
 
 	kind   rowKind // headingRow or leftOutRow if the row's place shows that it is no talk
 	reason string
@@ -42,6 +47,9 @@ type block struct {
 func (b block) read(rec record) row {
 	current := b.readFields(rec)
 	current.id, current.text = rowID(rec.number, wholeRecord), rowText(rec.cells)
+	if !hasTime(current.cells[startColumn]) {
+		current.asRemark = readProse(strings.Join(rec.cells, " "), "")
+	}
 	return current
 }
 
@@ -98,6 +106,7 @@ type rowReader struct {
 	usedBlocks []block // for the reply: those of the first headings, and any extra ones of later headings
 	rows       []row
 	isStatus   map[int]bool        // by position
+	consent    *consentReader      // for the latest headings
 	examples   [maxHeadings]string // each column's first cell that is not empty
 	previous   []string            // a grid's previous record
 	afterDay   bool                // that record was a day
@@ -113,6 +122,7 @@ func (im *importer) readRows(text string, h header, titleNumber int) (*rowReader
 		r.blocks = h.listBlocks(titleNumber - 1)
 	}
 	r.usedBlocks = slices.Clone(r.blocks)
+	r.consent = newConsentReader(&h, r.blocks)
 	source := newCSVReader(text, h.separator)
 	for len(r.rows) < maxRows {
 		cells, err := source.next()
@@ -202,6 +212,7 @@ func (r *rowReader) addChosenRow(rec record, seemsDay bool) {
 		return
 	}
 	current := r.firstBlock().read(rec)
+	r.consent.read(rec, r.firstBlock(), &current)
 	// The record does not follow the table's columns, so its whole text becomes the title.
 	if seemsDay || countFilled(rec.cells) == 1 && !isTime(current.cells[startColumn]) {
 		current.cells = [columnCount]string{titleColumn: current.text}
@@ -247,10 +258,11 @@ func (r *rowReader) readHeadings(rec record) {
 	day, _ := dayInLabel(cell(rec.cells, r.timePosition()))
 	r.addOther(rec, headingRow, reasonColumnNames).cells[dateColumn] = day
 	if r.isGrid && rec.line > r.line && r.choices[rowID(rec.number, wholeRecord)].kind != leftOutRow {
-		h := header{record: rec, columns: r.columns, roles: r.roles, above: r.previous}
+		h := header{record: rec, columns: r.columns, roles: r.roles, isChosen: r.isChosen, tallies: r.tallies, above: r.previous}
 		// In a grid of several rooms, a single heading is the day's theme and does not replace them.
 		if blocks := h.gridBlocks(); len(blocks) >= min(2, len(r.blocks)) {
-			r.blocks = blocks
+			r.blocks, h.cells = blocks, slices.Clone(rec.cells) // the next record overwrites them
+			r.consent = newConsentReader(&h, blocks)
 			r.usedBlocks = append(r.usedBlocks, blocks[min(len(blocks), len(r.usedBlocks)):]...)
 		}
 		// Pad the header to the width of the new headings, so that read accepts rows of that width.
@@ -262,15 +274,16 @@ func (r *rowReader) readHeadings(rec record) {
 func (r *rowReader) addListRow(rec record) {
 	current := r.blocks[0].read(rec)
 	r.readRemarks(rec, &current)
+	r.consent.read(rec, r.blocks[0], &current)
 	c := &current.cells
 	_, isRelativeDay := parseRelativeDay(c[dateColumn])
 	isDay := isRelativeDay || namesDay(c[dateColumn])
 	switch {
 	case r.addsSpeakers(rec, &current): // repeat the row above with these speakers; importer.join combines them
-		speakers, optOut, consent := c[speakersColumn], c[optOutColumn], c[consentColumn]
+		speakers := c[speakersColumn]
 		above := &r.rows[len(r.rows)-1]
 		*c, current.rawTitle = above.cells, above.rawTitle
-		c[speakersColumn], c[optOutColumn], c[consentColumn] = speakers, optOut, consent
+		c[speakersColumn] = speakers
 	case countFilled(rec.cells) == 1 && !isTime(c[startColumn]) && !isDay: // a subheading
 		*c, current.kind = [columnCount]string{}, headingRow
 		if plainWord(current.text) == "" { // a dividing line

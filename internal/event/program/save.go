@@ -2,6 +2,7 @@ package program
 
 import (
 	"context"
+	"errors"
 	"slices"
 
 	"shoal/cluster/state"
@@ -15,6 +16,9 @@ type eventChange struct {
 	allowed map[roomTalk]bool // talks that a person has told apart from all refusals
 	ended   []talks.Refusal   // lifted, or passed on to another talk
 	added   []talks.Refusal   // of talks that are in no program yet
+
+	statements map[roomTalk]statement // what an imported file says about recording
+	consented  map[roomTalk]bool      // talks that a person has allowed although their consent is unclear
 }
 
 // programOf returns the program of the room with the given UUID, or the zero Program.
@@ -32,13 +36,14 @@ func programOf(e talks.Event, room string) talks.Program {
 // may have been given that ID.
 func editOf(e talks.Event, room talks.Room) eventChange {
 	room.Talks = withMarkedBreaks(room.Talks, programOf(e, room.UUID).Talks)
-	change := eventChange{rooms: []talks.Room{room}, allowed: map[roomTalk]bool{}}
+	change := eventChange{rooms: []talks.Room{room}, allowed: map[roomTalk]bool{}, consented: map[roomTalk]bool{}}
 	for _, old := range programOf(e, room.UUID).Talks {
 		isLifted := old.DoNotRecord && slices.ContainsFunc(room.Talks, func(t talks.Talk) bool {
 			return t.ID == old.ID && !t.DoNotRecord && nameOf(t.Title, t.Speakers).equal(nameOf(old.Title, old.Speakers))
 		})
 		if isLifted {
-			change.allowed[roomTalk{room: room.UUID, talk: old.ID}] = true
+			key := roomTalk{room: room.UUID, talk: old.ID}
+			change.allowed[key], change.consented[key] = true, true
 			change.ended = append(change.ended, talks.NewRefusal(room.UUID, old))
 		}
 	}
@@ -61,12 +66,17 @@ func withMarkedBreaks(edited, stored []talks.Talk) []talks.Talk {
 // applyTo returns the event as it will be once the programs are saved.
 func (c eventChange) applyTo(e talks.Event) talks.Event {
 	e = reviewRefusals(e, nil) // an earlier release has stored its refusals only in the programs
-	e.Rooms = slices.DeleteFunc(slices.Clone(e.Rooms), func(old talks.Room) bool {
-		return slices.ContainsFunc(c.rooms, func(r talks.Room) bool { return r.UUID == old.UUID })
-	})
-	e.Rooms = append(e.Rooms, c.rooms...)
+	e.Rooms = c.roomsAfter(e)
 	e.Refusals = append(e.Refusals, c.added...)
 	return reviewRefusals(e, c.allowed)
+}
+
+// roomsAfter returns the event's rooms with the programs of the change.
+func (c eventChange) roomsAfter(e talks.Event) []talks.Room {
+	unchanged := slices.DeleteFunc(slices.Clone(e.Rooms), func(old talks.Room) bool {
+		return slices.ContainsFunc(c.rooms, func(r talks.Room) bool { return r.UUID == old.UUID })
+	})
+	return append(unchanged, c.rooms...)
 }
 
 // saveChange stores a change to an event. Each room's program is a command of its own, so the refusals
@@ -78,6 +88,10 @@ func saveChange(ctx context.Context, store *talks.Store, e talks.Event, c eventC
 			return talks.ErrChanged
 		}
 	}
+	consents := c.planConsents(e)
+	if err := store.RestrictConsents(ctx, e, consents); err != nil {
+		return err
+	}
 	if !e.KeepsRefusals {
 		return saveDuringUpgrade(ctx, store, e, c)
 	}
@@ -87,7 +101,7 @@ func saveChange(ctx context.Context, store *talks.Store, e talks.Event, c eventC
 	if err := savePrograms(ctx, store, c.rooms); err != nil {
 		return err
 	}
-	err := settle(ctx, store, e.Channel, c)
+	err := errors.Join(settle(ctx, store, e.Channel, c), store.RelaxConsents(ctx, e, consents))
 	if len(c.rooms) > 0 {
 		// The programs are saved, so the change has succeeded. A failure has only left refusals and
 		// doubts behind, which the next change or a person removes.

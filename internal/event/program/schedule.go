@@ -12,7 +12,6 @@ import (
 	"time"
 
 	"shoal/internal/catalog/breaktitle"
-	"shoal/internal/event/talks"
 	"shoal/internal/media/charset"
 )
 
@@ -39,9 +38,13 @@ type scheduleReader struct {
 	zoneName, dayChange string // from <conference>
 	date, room          string // of the enclosing <day> and <room>
 
-	talk   talks.Talk
+	talk   fileTalk
 	fields map[string]string // the current event's elements, by their path below eventPath
+	texts  []scheduleText    // those of its elements that may say something about recording
+	opened string            // the path of the latest opening tag
 }
+
+type scheduleText struct{ name, text string }
 
 // readSchedule reads the schedule XML that frab and pretalx inherited from Pentabarf.
 func (im *importer) readSchedule(data []byte) error {
@@ -129,19 +132,23 @@ func (r *scheduleReader) begin(path string, attributes []xml.Attr) {
 		}
 		return ""
 	}
+	if !isInsideText(path) {
+		r.opened = path
+	}
 	switch path {
 	case "/schedule/day":
 		r.date = attribute("date")
 	case "/schedule/day/room":
 		r.room = attribute("name")
 	case eventPath:
-		r.talk, r.fields = talks.Talk{ID: cmp.Or(attribute("guid"), attribute("id"))}, map[string]string{}
+		r.talk, r.fields, r.texts = fileTalk{ID: cmp.Or(attribute("guid"), attribute("id"))}, map[string]string{}, nil
 	}
 }
 
 // end handles a closing tag. content is the element's text.
 func (r *scheduleReader) end(path string, content []byte) error {
 	text := func() string { return cleanText(string(content)) }
+	r.keepText(path, content)
 	// field is relative inside an event, such as "title", and otherwise the whole path.
 	switch field := strings.TrimPrefix(path, eventPath+"/"); field {
 	case "/schedule/conference/title":
@@ -172,6 +179,38 @@ func (r *scheduleReader) end(path string, content []byte) error {
 	return nil
 }
 
+// keepText keeps an event's element for readConsent, unless it is empty or only holds other elements.
+func (r *scheduleReader) keepText(path string, content []byte) {
+	const maxTexts = 200 // bounds the memory
+	name, isInEvent := strings.CutPrefix(path, eventPath+"/")
+	if isInEvent && path == r.opened && len(bytes.TrimSpace(content)) > 0 && len(r.texts) < maxTexts {
+		r.texts = append(r.texts, scheduleText{name: name, text: strings.TrimSpace(string(content))})
+	}
+}
+
+// readConsent notes what the current event says about recording.
+func (r *scheduleReader) readConsent(t *fileTalk) {
+	for _, e := range r.texts {
+		var f field
+		switch e.name {
+		case "title", "subtitle", "type", "track", "room", "persons/person", "links/link", "attachments/attachment":
+			t.add(readTitle(e.text))
+			continue
+		case "slug", "url", "logo", "language":
+			continue
+		case "recording/optout":
+			f = field{heading: "optout", question: asksRefusal, isCertain: true}
+		case "recording/license", "recording/url", "recording/link":
+			f = field{question: asksForNotes}
+		default:
+			f = guessField(e.name, e.text)
+		}
+		s, refuses := f.read(e.text, t.Title)
+		t.add(s)
+		t.DoNotRecord = t.DoNotRecord || refuses
+	}
+}
+
 // title returns the current event's title, or else its type or its speakers.
 func (r *scheduleReader) title() string {
 	return cmp.Or(r.fields["title"], r.fields["type"], r.talk.Speakers)
@@ -194,15 +233,10 @@ func (r *scheduleReader) addEvent() error {
 	if r.contradicts(start) {
 		r.note(noteTwoTimes)
 	}
-	optOut, stated := r.fields["recording/optout"]
-	if !stated {
+	if _, stated := r.fields["recording/optout"]; !stated {
 		r.note(noteNoOptOut)
 	}
-	switch strings.ToLower(optOut) {
-	case "", "false", "0", "no":
-	default: // when in doubt, do not record
-		t.DoNotRecord = true
-	}
+	r.readConsent(&t)
 	return r.add(cmp.Or(r.room, r.fields["room"]), t, breaktitle.IsBreakKind(r.fields["type"]) || breaktitle.IsBreakKind(r.fields["track"]))
 }
 

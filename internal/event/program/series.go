@@ -9,7 +9,6 @@ import (
 	"time"
 
 	"shoal/internal/catalog/breaktitle"
-	"shoal/internal/event/talks"
 )
 
 const (
@@ -66,7 +65,7 @@ func (c component) dates(name string) (all []property) {
 
 // addSeries adds the remaining occurrences of a repeating event, or only the first of them if the series
 // is long or irregular.
-func (c *calendarReader) addSeries(e component, first talks.Talk) error {
+func (c *calendarReader) addSeries(e component, first fileTalk) error {
 	starts, complete := c.seriesStarts(e, first.Start)
 	if complete {
 		c.spare -= len(starts)

@@ -11,7 +11,6 @@ import (
 	"golang.org/x/text/unicode/norm"
 
 	"shoal/internal/catalog/breaktitle"
-	"shoal/internal/event/talks"
 )
 
 // table turns the rows of a spreadsheet into talks. See header.go for lists and grids, and account.go
@@ -58,6 +57,7 @@ func (im *importer) readTable(text string) error {
 			return err
 		}
 	}
+	h.tallies = tallyColumns(text, &h)
 	im.assignRoles(&h)
 	reader, err := im.readRows(text, h, im.chooseTitleColumn(&h))
 	if err != nil {
@@ -100,6 +100,7 @@ func (im *importer) addTableRows(rows []row, isTurned bool) error {
 		if err := t.accountFor(&r); err != nil {
 			return err
 		}
+		t.readGeneralRemark(&r)
 	}
 	return nil
 }
@@ -258,12 +259,13 @@ func (t *table) addRow(r *row) (err error) {
 		t.leaveOut(noteNoTime)
 		return nil
 	}
-	talk := talks.Talk{
+	talk := fileTalk{
 		ID:          r.rawTitle,
 		Title:       c[titleColumn],
 		Speakers:    c[speakersColumn],
 		Abstract:    c[abstractColumn],
-		DoNotRecord: isMarked(c[optOutColumn]) || isNo(c[consentColumn]),
+		DoNotRecord: r.isRefused,
+		statement:   r.statement,
 	}
 	if talk.Start, err = t.start(r); err != nil {
 		return err

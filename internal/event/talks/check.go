@@ -10,7 +10,7 @@ import (
 
 var talkInDoubt = &health.Reason{Code: "talk_in_doubt", Warning: true, Audience: health.Owners, Page: health.StudioPage}
 
-// Check reports each room in which a talk waits for a decision; see Doubt.
+// Check reports each room in which a talk waits for a decision; see OpenDoubt.
 func (s *Store) Check() health.Check {
 	return health.Check{
 		Name:     "refusals",

@@ -128,6 +128,18 @@ func (c *changeRefusals) findWithdrawal(state.Querier) (effect.Finding, error) {
 	return effect.NothingWithdrawn, nil
 }
 
+// Declare names no target, like that of a changeRefusals.
+func (c *changeUnclearConsents) Declare() effect.Declaration {
+	return effect.Declaration{Subject: effect.Channel, Withdraws: effect.Sometimes, Offline: &effect.Offline{Find: c.findWithdrawal}}
+}
+
+func (c *changeUnclearConsents) findWithdrawal(state.Querier) (effect.Finding, error) {
+	if slices.ContainsFunc(c.Set, func(u UnclearConsent) bool { return !u.Allowed }) {
+		return effect.Withdrawn, nil
+	}
+	return effect.NothingWithdrawn, nil
+}
+
 // Declare names no target, so that the merge reports no second conflict beside that of the program.
 func (*setBreaks) Declare() effect.Declaration {
 	return effect.Declaration{Subject: effect.Stream, Withdraws: effect.Never, Offline: &effect.Offline{}}

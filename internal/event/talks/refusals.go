@@ -65,6 +65,10 @@ type Event struct {
 	LeftMarks []LeftMark
 	// KeepsRefusals is false until every node can store Refusals and Doubts.
 	KeepsRefusals bool
+
+	UnclearConsents []UnclearConsent
+	// KeepsConsents is false until every node can store UnclearConsents.
+	KeepsConsents bool
 }
 
 // Event returns the event of the channel with the given ID.
@@ -92,6 +96,16 @@ func (s *Store) Event(ctx context.Context, channel int64) (Event, error) {
 			return e, err
 		}
 		e.Doubts, err = readDoubts(ctx, q, channel)
+		if err != nil {
+			return e, err
+		}
+		e.KeepsConsents, err = state.HasTable(ctx, q, consentTable)
+		if err != nil {
+			return e, err
+		}
+		if e.KeepsConsents {
+			e.UnclearConsents, err = readUnclearConsents(ctx, q, channel)
+		}
 		return e, err
 	})
 }
@@ -137,17 +151,31 @@ func readDoubts(ctx context.Context, q state.Querier, channel int64) ([]Doubt, e
 // OpenDoubt is a talk that waits for a person's decision.
 type OpenDoubt struct {
 	Talk    string  `json:"talk" doc:"The ID of the talk that waits."`
-	Refusal Refusal `json:"refusal" doc:"The refusal that may be about it."`
+	Refusal Refusal `json:"refusal" doc:"The refusal that may be about it. With unclearConsent, it describes the talk itself, and has no key."`
+
+	UnclearConsent bool   `json:"unclearConsent,omitempty" doc:"An imported file did not clearly allow a recording."`
+	Remark         string `json:"remark,omitempty" doc:"What that file says."`
 }
 
-// OpenDoubts lists the talks of a stream that wait for a decision.
+// OpenDoubts lists the talks of a stream that wait for a decision. A talk that is in doubt for both
+// reasons is listed with its refusal, until that is settled.
 func (s *Store) OpenDoubts(ctx context.Context, stream int64) ([]OpenDoubt, error) {
 	return state.Get(ctx, state.TableReader(s.reader, doubtsTable), func(q state.Querier) ([]OpenDoubt, error) {
+		query := `SELECT ` + refusalColumns + `, d.talk, 0, ''
+			FROM talk_in_doubt d CROSS JOIN talk_refusal r ON r.key = d.refusal WHERE d.video_id = ?1 GROUP BY d.position`
+		hasConsents, err := state.HasTable(ctx, q, consentTable)
+		if err != nil {
+			return nil, err
+		}
+		if hasConsents {
+			query += ` UNION ALL SELECT '', v.uuid, u.talk, u.title, u.speakers, u.start, d.talk, 1, d.remark
+				FROM talk_in_doubt d CROSS JOIN talk_unclear_consent u ON u.video_id = d.video_id AND u.talk = d.talk
+				CROSS JOIN video v ON v.id = d.video_id WHERE d.video_id = ?1 AND d.refusal IS NULL`
+		}
 		return state.List(ctx, q, "open doubts", func(row state.Row) (d OpenDoubt, err error) {
-			d.Refusal, err = scanRefusal(row, &d.Talk)
+			d.Refusal, err = scanRefusal(row, &d.Talk, &d.UnclearConsent, &d.Remark)
 			return d, err
-		}, `SELECT `+refusalColumns+`, d.talk FROM talk_in_doubt d CROSS JOIN talk_refusal r ON r.key = d.refusal
-			WHERE d.video_id = ? GROUP BY d.position`, stream)
+		}, query, stream)
 	})
 }
 

@@ -29,7 +29,8 @@ const (
 	maxRefusals = 5000
 )
 
-// refusalTables stores each Refusal and Doubt. catalog.Cutoff also reads the view.
+// refusalTables stores each Refusal and Doubt. catalog.Cutoff also reads the view, which
+// consentTables replaces.
 const refusalTables = `
 CREATE TABLE talk_refusal (
 	channel_id INTEGER NOT NULL REFERENCES channel ON DELETE CASCADE,
@@ -96,47 +97,51 @@ type changeRefusals struct {
 
 func (changeRefusals) Kind() string { return "talks.refusals.change/1" }
 
-// Apply stores the changes. If they put a talk in doubt, it makes that talk's replays private:
-// withdrawingParts handles the replays that were cut on the timeline, and the loop handles whole
-// sessions.
 func (c changeRefusals) Apply(tx *state.Tx) (any, error) {
 	if err := tx.RequireTable(doubtsTable); err != nil {
 		return nil, err
 	}
-	before, err := c.sessionsInDoubt(tx)
-	if err != nil {
-		return nil, err
-	}
-	err = withdrawingParts(tx, `room.channel_id = ?`, c.Channel, func() error {
+	return nil, withdrawingDoubts(tx, c.Channel, func() error {
 		if err := c.storeRefusals(tx); err != nil {
 			return err
 		}
 		return c.storeDoubts(tx)
 	})
+}
+
+// withdrawingDoubts runs a change. If that puts one of the channel's talks in doubt, it makes the talk's
+// replays private: withdrawingParts handles those that were cut on the timeline, and the loop handles
+// whole sessions.
+func withdrawingDoubts(tx *state.Tx, channel int64, change func() error) error {
+	before, err := sessionsInDoubt(tx, channel)
 	if err != nil {
-		return nil, err
+		return err
 	}
-	after, err := c.sessionsInDoubt(tx)
+	err = withdrawingParts(tx, `room.channel_id = ?`, channel, change)
 	if err != nil {
-		return nil, err
+		return err
+	}
+	after, err := sessionsInDoubt(tx, channel)
+	if err != nil {
+		return err
 	}
 	for _, session := range after {
 		if slices.Contains(before, session) {
 			continue // the owner may have published it since
 		}
 		if err := catalog.WithdrawReplayTx(tx, session); err != nil {
-			return nil, err
+			return err
 		}
 	}
-	return nil, nil
+	return nil
 }
 
 // sessionsInDoubt lists the ended sessions of the talks that wait for a decision.
-func (c changeRefusals) sessionsInDoubt(tx *state.Tx) ([]string, error) {
+func sessionsInDoubt(tx *state.Tx, channel int64) ([]string, error) {
 	return state.List(context.Background(), tx, "recordings in doubt", state.ScanColumn[string], `SELECT s.uuid`+sessionTables+`
 		WHERE s.end_at <> 0 AND (s.video_id, m.talk) IN (
 			SELECT d.video_id, d.talk FROM video v CROSS JOIN talk_in_doubt d ON d.video_id = v.id WHERE v.channel_id = ?)
-		ORDER BY s.id`, c.Channel)
+		ORDER BY s.id`, channel)
 }
 
 func (c changeRefusals) storeRefusals(tx *state.Tx) error {

@@ -78,10 +78,18 @@ func (s Screener) screen(ctx context.Context, r roomState) error {
 // roomStates lists the streams that have a program.
 func (s *Store) roomStates(ctx context.Context) ([]roomState, error) {
 	return state.Get(ctx, state.TableReader(s.reader, beforeReviewsTable), func(q state.Querier) ([]roomState, error) {
+		hasConsents, err := state.HasTable(ctx, q, consentTable)
+		if err != nil {
+			return nil, err
+		}
+		unclear := `NULL`
+		if hasConsents {
+			unclear = `(SELECT group_concat(talk) FROM talk_unclear_consent WHERE video_id = v.id AND NOT allowed)`
+		}
 		return state.List(ctx, q, "rooms to screen", func(row state.Row) (r roomState, err error) {
 			err = row.Scan(&r.stream, &r.uuid, &r.version, &r.isLive)
 			return r, err
-		}, `SELECT v.id, v.uuid, concat_ws('/', p.revision,
+		}, `SELECT v.id, v.uuid, concat_ws('/', p.revision, `+unclear+`,
 				(SELECT max(number) FROM talk_mark WHERE video_id = v.id),
 				(SELECT max(id) FROM session WHERE video_id = v.id),
 				(SELECT count(*) FROM talk_refusal WHERE channel_id = v.channel_id),

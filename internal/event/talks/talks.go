@@ -5,7 +5,8 @@
 //
 // A room is a stream with a Program, and an Event consists of a channel's rooms. A program's entry with
 // DoNotRecord is either a break or a Refusal, which means that its speaker has refused a recording.
-// Another talk that may be the refused one is "in doubt" until a person decides (see Doubt).
+// A talk is "in doubt" until a person decides if it may be the refused one (see Doubt), or if an import
+// has left its consent unclear (see UnclearConsent).
 //
 // A stream's timeline shows its replays one after the other, each as a Part. A user can cut them anew
 // there, and give them to other talks. Such a part no longer matches a session, and has a Placement.

@@ -64,6 +64,14 @@ func (s *Store) Withdrawals() []withdrawals.Kind {
 				FROM talk_doubt d CROSS JOIN video v ON v.id = d.video_id WHERE NOT d.settled ORDER BY v.id, d.talk`),
 			Apply: s.restoreDoubt,
 		},
+		withdrawals.Content[UnclearConsent]{
+			Info:     withdrawals.Info{Name: "unclear consent", Table: consentTable, Commands: []string{"talks.consent.change"}},
+			Additive: true,
+			List: withdrawals.Query(`SELECT v.uuid || '/' || u.talk, v.uuid, json_object('room', v.uuid, 'talk', u.talk,
+					'title', u.title, 'speakers', u.speakers, 'start', u.start, 'remark', u.remark)
+				FROM talk_unclear_consent u CROSS JOIN video v ON v.id = u.video_id WHERE NOT u.allowed ORDER BY v.id, u.talk`),
+			Apply: s.restoreUnclearConsent,
+		},
 	}
 }
 
@@ -175,6 +183,18 @@ func (s *Store) restoreDoubt(ctx context.Context, _ string, _, newer *Doubt) err
 		return err
 	}
 	return s.proposeRefusals(ctx, changeRefusals{Channel: channel, Doubts: []Doubt{*newer}})
+}
+
+// restoreUnclearConsent is like restoreDoubt for a talk whose consent is unclear.
+func (s *Store) restoreUnclearConsent(ctx context.Context, _ string, _, newer *UnclearConsent) error {
+	if newer == nil {
+		return nil
+	}
+	channel, err := s.findChannel(ctx, `SELECT channel_id FROM video WHERE uuid = ?`, newer.Room)
+	if err != nil {
+		return err
+	}
+	return s.proposeConsents(ctx, changeUnclearConsents{Channel: channel, Set: []UnclearConsent{*newer}})
 }
 
 // findChannel returns the channel ID that a query selects, or catalog.ErrNotFound.

@@ -50,6 +50,9 @@ export function mergeProgram(channel: string, json: MergeRequest): Promise<Merge
   return call("POST", path`/api/v1/shoal/video-channels/${channel}/program`, { json, patience: 4 * patience });
 }
 
-export function decideTalk(stream: string, talk: string, refused: boolean): Promise<Program> {
-  return call("POST", `${base(stream)}/decision`, { json: { talk, refused }, patience });
+export function decideTalk(stream: string, [talk, ...others]: string[], refused: boolean): Promise<Program> {
+  return call("POST", `${base(stream)}/decision`, {
+    json: { talk, refused, ...(others.length > 0 && { others }) },
+    patience,
+  });
 }

@@ -7,9 +7,9 @@ import { showFailure } from "../failure.ts";
 import { reportOutage } from "../failure-notice.ts";
 import { type Key, language, t } from "../i18n.ts";
 import { WaitingList } from "../review/list.ts";
+import { Doubts } from "../talks/doubts.ts";
 import { editTalk } from "../talks/edit.ts";
 import { importTalks } from "../talks/import.ts";
-import { nameTalk } from "../talks/name.ts";
 import { TalkPrompt } from "../talks/prompt.ts";
 import { describeTalk, listByDay, nowAndNext, withBreaks } from "../talks/view.ts";
 import "../words/talkedit.ts";
@@ -70,11 +70,16 @@ const make: MakePanel = ({ uuid }) => {
   const finish = button("talkedit.finish", { id: "finish-talk", class: "button" }, () => start(""));
   const next = button("talkedit.next", { id: "next-talk", class: "button strong" }, (p) => start(p.next?.id ?? ""));
   const bar = el("div", { id: "talk-bar", hidden: true }, el("div", { "aria-live": "polite" }, current), finish, next);
-  const doubts = el("div", { id: "talk-doubts", role: "status" });
+  const doubts: Doubts = new Doubts((key, id, name, talks, refused) =>
+    rowButton(key, id, name, async () => {
+      await change(decideTalk(uuid, talks, refused));
+      if (document.activeElement === document.body) doubts.element.querySelector("summary")?.focus();
+    }),
+  );
   const prompt = new TalkPrompt(uuid, showChanged, () => find("#name").focus());
   const waiting = new WaitingList(uuid, () => find("#name").focus());
   // What appears by itself comes after the bar, so that Next talk does not move from under a finger.
-  find("#console").before(bar, prompt.root, doubts, waiting.root, failure);
+  find("#console").before(bar, prompt.root, doubts.element, waiting.root, failure);
 
   const add = button("talkedit.add", { id: "add-talk" }, (p) => editTalk(p.talks, undefined, saver(p)));
   const importButton = button("talkedit.import", { id: "import-talks" }, async () => {
@@ -95,23 +100,6 @@ const make: MakePanel = ({ uuid }) => {
     replays,
   );
 
-  /** Asks whether a talk is the one whose speaker has refused a recording. */
-  function askAbout(talk: Talk, refused: string): HTMLElement {
-    const decide = (isSame: boolean) => () => change(decideTalk(uuid, talk.id, isSame));
-    return el(
-      "div",
-      { class: "notice form" },
-      text("strong", "talkedit.doubt", {}, { talk: nameTalk(talk), refused }),
-      text("span", "talkedit.doubt.hint"),
-      el(
-        "div",
-        { class: "form-actions" },
-        rowButton("talkedit.doubt.same", `same-${talk.id}`, talk.title, decide(true)),
-        rowButton("talkedit.doubt.different", `other-${talk.id}`, talk.title, decide(false)),
-      ),
-    );
-  }
-
   function draw(stored: Program): void {
     program = stored;
     const p = withBreaks(stored);
@@ -123,12 +111,7 @@ const make: MakePanel = ({ uuid }) => {
     refill(current, [p.now, p.next, language()], () =>
       nowAndNext(p.now ? describeTalk(p.now) : text("span", "talkedit.none"), p.next),
     );
-    refill(doubts, [p.doubts, p.revision, language()], () =>
-      p.talks.flatMap((talk) => {
-        const doubt = p.doubts?.find((doubt) => doubt.talk === talk.id);
-        return doubt ? [askAbout(talk, nameTalk(doubt.refusal))] : [];
-      }),
-    );
+    doubts.show(p);
     refill(list, [p.talks, p.now, language()], () =>
       listByDay(p.talks, p.now, (talk) => [
         rowButton("talkedit.begin", `start-${talk.id}`, talk.title, () => start(talk.id)),

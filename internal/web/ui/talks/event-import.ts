@@ -7,6 +7,7 @@ import { language } from "../i18n.ts";
 import { row } from "../studio/panel.ts";
 import { text } from "../studio/text.ts";
 import "../words/archive.ts";
+import { ImportConsent } from "./import-consent.ts";
 import { nameTalk } from "./name.ts";
 
 export type FileRoom = MergeRequest["rooms"][number];
@@ -29,6 +30,7 @@ const questionKey = ({ refusal, options }: Question) => [refusal.key, ...options
 
 export class EventImport {
   readonly questions = el("div", { id: "import-refusals", class: "notice form", role: "status", hidden: true });
+  readonly consent = new ImportConsent();
   private readonly name = el("input", { name: "eventName", maxlength: "200", dir: "auto" });
   readonly nameRow = row("archive.eventName", this.name, "archive.eventName.hint");
   private nameInFile = "";
@@ -64,18 +66,20 @@ export class EventImport {
       if (preview !== this.latestPreview) return;
       if (merged) this.showQuestions(merged.questions);
       if (merged) this.showName(merged);
+      if (merged) this.consent.show(merged.doubts);
       this.source.showPreview(merged?.rooms);
     };
     this.previews = Promise.allSettled([this.previews]).then(update);
   }
 
   /** Saves the import, or throws if a question is open. prepare runs only once every question has an answer. */
-  async save(prepare?: () => Promise<void>): Promise<void> {
+  async save(prepare?: (preview: MergedProgram) => Promise<void>): Promise<void> {
     await Promise.allSettled([this.previews]);
     const preview = await this.send(false);
     this.showName(preview);
+    this.consent.show(preview.doubts);
     this.requireAnswers(preview);
-    await prepare?.();
+    await prepare?.(preview);
     this.requireAnswers(await this.send(true));
   }
 
@@ -85,7 +89,10 @@ export class EventImport {
       return needsAbstracts ? room : { ...room, talks: room.talks?.map((talk) => ({ ...talk, abstract: "" })) ?? [] };
     });
     const name = this.nameRow.hidden ? {} : { eventName: this.name.value };
-    return mergeProgram(this.source.channel(), { rooms, answers: [...this.answers.values()], save, ...name });
+    const answers = [...this.answers.values()];
+    // A preview has none of these, so that it keeps listing the talks that were answered.
+    const consentAnswers = save ? this.consent.answers() : [];
+    return mergeProgram(this.source.channel(), { rooms, answers, consentAnswers, save, ...name });
   }
 
   private requireAnswers({ questions, saved }: MergedProgram): void {

@@ -67,7 +67,9 @@ export class Questions {
   draw(review: Review): HTMLElement[] {
     this.checkboxes = [];
     const byID = new Map(review.imported.rows.map((row) => [row.id, row]));
-    return review.imported.questions.map((question) => {
+    // ImportConsent asks about those of the talks that have no answer yet.
+    const questions = review.imported.questions.filter(({ code }) => code !== "unclear_consent");
+    return questions.map((question) => {
       const rows = question.rows.flatMap((id) => byID.get(id) ?? []);
       const prompt = text("p", `importreview.ask.${question.code}`, { id: `import-ask-${question.code}` });
       const attributes = { class: "notice import-question", role: "group", "aria-labelledby": prompt.id };

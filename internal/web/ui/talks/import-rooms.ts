@@ -1,12 +1,12 @@
 // Imports a whole conference: one stream for each room, with its talks.
 import { privacy } from "../api/lives.ts";
 import type { MyChannel } from "../api/session.ts";
-import { maxTalks } from "../api/talks.ts";
+import { type MergedProgram, maxTalks } from "../api/talks.ts";
 import { getMyVideos, stateOf, type Video } from "../api/videos.ts";
 import { fillChannels, PrivacyChoice } from "../choices.ts";
-import { el } from "../dom.ts";
+import { el, refill } from "../dom.ts";
 import { Mistake } from "../form.ts";
-import { number, plural, say, t } from "../i18n.ts";
+import { language, number, plural, say, t } from "../i18n.ts";
 import { createStream, streamDefaults } from "../studio/create.ts";
 import { row, text } from "../studio/panel.ts";
 import { EventImport } from "./event-import.ts";
@@ -46,6 +46,8 @@ const sameTitle = (a: string, b: string) => a.toLowerCase() === b.toLowerCase();
 
 interface Choice extends Room {
   input: HTMLInputElement;
+  /** Is checked to create a room although a stream with another name has its talks. */
+  isNew: HTMLInputElement;
   effect: HTMLElement;
   preview: HTMLElement;
   breakChoices: BreakChoices;
@@ -61,8 +63,10 @@ function choicesOf(rooms: Room[]): Choice[] {
     const checked = rooms.length === 1 || (room.name !== "" && rooms.length <= maxRooms);
     const input = el("input", { type: "checkbox", checked });
     if (twin) Object.assign(twin, joinRooms([twin, room]));
-    else
-      choices.push({ ...room, name, input, effect: el("span"), preview: el("div"), breakChoices: new BreakChoices() });
+    else {
+      const parts = { input, isNew: el("input", { type: "checkbox" }), effect: el("span"), preview: el("div") };
+      choices.push({ ...room, name, ...parts, breakChoices: new BreakChoices() });
+    }
   }
   return choices;
 }
@@ -84,14 +88,16 @@ export async function importRooms(channels: MyChannel[]): Promise<void> {
   const list = el("fieldset", { id: "import-rooms", class: "choices", tabindex: "-1" });
   const channel = el("select", { name: "channel" });
   const preview = el("div");
-  /** The streams that this import has created, by the room's name. */
-  const created = new Map<string, string>();
+  const renamed = el("div", { id: "import-renamed", class: "form", hidden: true });
+  /** The streams that this import has created or found under another name, by the room's name. */
+  const assigned = new Map<string, string>();
   const event = new EventImport({
     channel: () => channels[channel.selectedIndex]?.name ?? "",
     rooms: () =>
       choices.map((room) => ({
         name: room.name,
-        stream: streamOf(room) ?? created.get(room.name) ?? "",
+        stream: streamOf(room) ?? assigned.get(room.name) ?? "",
+        findStream: !room.isNew.checked,
         skip: !room.input.checked,
         talks: room.talks,
         breaks: room.breaks,
@@ -100,13 +106,16 @@ export async function importRooms(channels: MyChannel[]): Promise<void> {
     showPreview: (merged) => {
       for (const [i, room] of choices.entries())
         room.breakChoices.draw(room.preview, room, room.input.checked ? merged?.[i] : undefined);
+      if (merged) showRenamed(merged);
     },
   });
   const fields = [
     event.nameRow,
     list,
+    renamed,
     row("video.channel", channel),
     event.questions,
+    event.consent.element,
     row("talkedit.rooms.who", el("select", { name: "privacy" }), "privacy.public.hint"),
     row("video.passwords", el("textarea", { name: "passwords", rows: "2" }), "video.passwords.hint"),
   ];
@@ -117,6 +126,7 @@ export async function importRooms(channels: MyChannel[]): Promise<void> {
   fillChannels(channel, channels);
   channel.addEventListener("change", showEffects);
   list.addEventListener("change", () => event.refresh());
+  renamed.addEventListener("change", showEffects);
 
   function streamOf(room: Room): string | undefined {
     const handle = channels[channel.selectedIndex]?.name;
@@ -124,17 +134,33 @@ export async function importRooms(channels: MyChannel[]): Promise<void> {
   }
 
   function showEffects(): void {
-    created.clear();
+    assigned.clear();
     for (const room of choices) say(room.effect, streamOf(room) ? "talkedit.rooms.replace" : "talkedit.rooms.create");
     event.refresh();
   }
 
+  /** Shows the rooms whose talks the server has found in a stream with another name. */
+  function showRenamed(merged: MergedProgram["rooms"]): void {
+    const offered = choices.filter((room, i) => {
+      const found = streamOf(room) ? undefined : streams.find(({ uuid }) => uuid === merged[i]?.stream);
+      if (found) say(room.effect, "talkedit.rooms.renamed", { name: found.name });
+      return found || room.isNew.checked;
+    });
+    renamed.hidden = offered.length === 0;
+    refill(renamed, [offered.map(({ name }) => name), language()], () =>
+      offered.map(({ name, isNew }) =>
+        el("label", { class: "check" }, isNew, text("span", "talkedit.rooms.createAnyway", {}, { name })),
+      ),
+    );
+  }
+
   function show(rooms: Room[], isNewFile: boolean, chosenTalks: string[]): void {
     const previous = isNewFile ? [] : choices;
+    if (isNewFile) refill(renamed, null, () => []);
     choices = choicesOf(rooms).map((choice) => {
-      const { input, breakChoices } = previous.find(({ name }) => name === choice.name) ?? choice;
+      const { input, isNew, breakChoices } = previous.find(({ name }) => name === choice.name) ?? choice;
       breakChoices.follow(chosenTalks);
-      return { ...choice, input, breakChoices };
+      return { ...choice, input, isNew, breakChoices };
     });
     list.replaceChildren(text("legend", "talkedit.rooms"), ...choices.map(card));
     preview.replaceChildren(...choices.map(talksOf));
@@ -163,8 +189,9 @@ export async function importRooms(channels: MyChannel[]): Promise<void> {
     if (crowded) throw new Mistake(crowded.input, "talkedit.tooMany", { n: number(maxTalks) });
     // An attempt that failed may have created some of the rooms.
     streams = await getStreams();
-    await event.save(async () => {
-      for (const room of chosen.filter((room) => !streamOf(room))) created.set(room.name, await create(room));
+    await event.save(async ({ rooms }) => {
+      for (const room of chosen.filter((room) => !streamOf(room)))
+        assigned.set(room.name, rooms[choices.indexOf(room)]?.stream ?? (await create(room)));
     });
     location.assign("/studio");
   }

@@ -47,7 +47,12 @@ export function importTalks(
   }
 
   openImportDialog({
-    fields: [event.nameRow, row("talkedit.import.room", room, "talkedit.import.replaces"), event.questions],
+    fields: [
+      event.nameRow,
+      row("talkedit.import.room", room, "talkedit.import.replaces"),
+      event.questions,
+      event.consent.element,
+    ],
     suggestName: (name) => event.suggestName(name),
     preview,
     breakChoices: () => [choices],

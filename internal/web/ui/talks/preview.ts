@@ -4,7 +4,7 @@ import { el } from "../dom.ts";
 import { t } from "../i18n.ts";
 import { text } from "../studio/text.ts";
 import type { Draft } from "./merge.ts";
-import { describeTalk, listByDay, startOf } from "./view.ts";
+import { listByDay, startOf } from "./view.ts";
 
 /** Holds the organizer's decisions about one room's breaks. */
 export class BreakChoices {
@@ -48,19 +48,18 @@ export class BreakChoices {
       const original = file.talks.find(({ title, start }) => title === talk.title && start === talk.start);
       if (original) this.shown.set(original.id, talk);
     }
-    target.replaceChildren(...listByDay(talks, null, (talk) => (refused.has(talk.id) ? [] : [this.checkbox(talk)])));
+    // A break is saved privately, so only a refused talk is labeled as not recorded.
+    const boxes = new Map(talks.filter(({ id }) => !refused.has(id)).map((talk) => [talk.id, this.checkbox(talk)]));
+    const labeled = talks.map((talk) => ({ ...talk, doNotRecord: refused.has(talk.id) }));
+    target.replaceChildren(...listByDay(labeled, null, ({ id }) => [boxes.get(id) ?? []].flat()));
     target.dispatchEvent(new Event("change", { bubbles: true }));
   }
 
   private checkbox(talk: Talk): HTMLElement {
     const name = `${t("talkedit.break")}: ${talk.title}, ${startOf(talk)}`;
     const input = el("input", { type: "checkbox", checked: talk.doNotRecord, "aria-label": name });
-    const label = el("label", { class: "check talk-break" }, input, text("span", "talkedit.break"));
-    input.addEventListener("change", () => {
-      this.isBreak.set(talk.id, input.checked);
-      label.previousElementSibling?.replaceWith(describeTalk({ ...talk, doNotRecord: input.checked }));
-    });
-    return label;
+    input.addEventListener("change", () => this.isBreak.set(talk.id, input.checked));
+    return el("label", { class: "check talk-break" }, input, text("span", "talkedit.break"));
   }
 }
 
