@@ -91,9 +91,11 @@ func (m *Monitor) observeTalkSpace(ctx context.Context) ([]health.Result, error)
 		return nil, nil
 	}
 	disk := m.o.Disk()
-	isReportedElsewhere := disk.Err != nil || disk.Low
+	if disk.Err != nil {
+		return nil, nil // the check "recording" reports this, and a full disk
+	}
 	// A small disk may never hold as much as is needed.
-	if isReportedElsewhere || disk.Free-disk.Reserve >= min(needed, disk.Total/4) {
+	if disk.Low || disk.Free-disk.Reserve >= min(needed, disk.Total/4) {
 		return nil, nil
 	}
 	var results []health.Result

@@ -60,7 +60,10 @@ func (e *Enforcer) spareOnDisk(ctx context.Context, disk blob.Disk) ([]candidate
 }
 
 func (e *Enforcer) atRiskOnDisk(ctx context.Context, disk blob.Disk) (atRisk []roomReplay, err error) {
-	if disk.Err != nil || disk.Spare() >= min(maxWarningBytes, disk.Total/10) {
+	if disk.Err != nil {
+		return nil, nil // its space is unknown
+	}
+	if disk.Spare() >= min(maxWarningBytes, disk.Total/10) {
 		return nil, nil
 	}
 	running, err := e.localSessions(ctx)
