@@ -330,13 +330,14 @@ func (e *event) publishWaiting() (published bool) {
 	return published
 }
 
-// applyStorageLimit lets a tiny storage limit delete the replays, and then lifts it.
+// applyStorageLimit lets a tiny age limit delete the replays, and then lifts it. A limit on their size
+// would spare talks for a day.
 func (e *event) applyStorageLimit(st step) {
 	const path = "/api/v1/shoal/settings"
-	setLimit := func(bytes int64) error {
+	setLimit := func(seconds int64) error {
 		var settings map[string]any
 		assert.NoError(e.t, e.request(st.side, http.MethodGet, path, nil, &settings))
-		settings["replays"].(map[string]any)["maxBytes"] = bytes
+		settings["replays"].(map[string]any)["maxAge"] = seconds
 		return e.request(st.side, http.MethodPut, path, settings, nil)
 	}
 	replays := e.survey(e.board)
@@ -344,7 +345,9 @@ func (e *event) applyStorageLimit(st step) {
 		return
 	}
 	e.oracle.limitedAt = forever
-	e.startRecordedTalk(st) // a new replay makes the board check the limit sooner
+	// Each new replay makes the board check the limit. Ages count from the first check.
+	e.startRecordedTalk(st)
+	e.startRecordedTalk(st)
 	oldest := replays[len(replays)-1].UUID
 	err := assert.Await(e.deadline(), "the limit has deleted a replay", func() error {
 		if slices.ContainsFunc(e.list(e.board), func(v video) bool { return v.UUID == oldest }) {
@@ -353,6 +356,6 @@ func (e *event) applyStorageLimit(st step) {
 		return nil
 	})
 	assert.NoError(e.t, err)
-	assert.NoError(e.t, setLimit(-1))
+	assert.NoError(e.t, setLimit(0))
 	e.oracle.limitedAt = time.Now()
 }
