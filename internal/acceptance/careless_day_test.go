@@ -115,7 +115,8 @@ func TestCarelessDay(t *testing.T) {
 		crew.awaitText("#talk-bar .talk-now", title)
 	}
 	h.sleep(time.Until(began))
-	_, err := startProcess(t, nil, "ffmpeg", "-v", "error", "-nostdin", "-re", "-i", source, "-c", "copy", "-f", "flv", h.node.Server()+"/"+in.Key)
+	ingest := h.node.Server() + "/" + in.Key
+	_, err := startProcess(t, nil, "ffmpeg", "-v", "error", "-nostdin", "-re", "-i", source, "-c", "copy", "-f", "flv", ingest)
 	assert.NoError(t, err)
 	press(4, "#next-talk", "Opening")
 	press(26, "#next-talk", "Coffee break")
@@ -161,8 +162,8 @@ func (h *site) expectKept(room string, ids ...string) {
 	h.mustCall(http.MethodGet, "/api/v1/shoal/lives/"+room+"/talks", nil, &list)
 	kept := map[string]int{}
 	for _, r := range list.Replays {
-		var original []byte
-		h.mustCall(http.MethodGet, "/api/v1/shoal/videos/"+r.UUID+"/trim/original.mp4", nil, &original)
+		_, original, err := h.Do(waitContext(h.T), http.MethodGet, "/api/v1/shoal/videos/"+r.UUID+"/trim/original.mp4", nil)
+		assert.NoError(h.T, err)
 		path := filepath.Join(h.TempDir(), "original.mp4")
 		assert.NoError(h.T, os.WriteFile(path, original, 0o600))
 		counts := h.framesByEntry(path)

@@ -72,9 +72,6 @@ func (c Cutoff) AudienceStart() uint64 { return c.audienceStart }
 // TalkStart returns the segment at which the crew last started or finished a talk, or 0.
 func (c Cutoff) TalkStart() uint64 { return c.talkStart }
 
-// PlansRefusal reports whether the stream's program has a refused talk, or one that may be refused.
-func (c Cutoff) PlansRefusal() bool { return c.plansUnrecorded }
-
 // ForbidsThumbnail reports whether a live frame might show a talk that must not be recorded. It is
 // enough that the program has such a talk: the crew may start it late, and a frame that a
 // browser has captured carries no flag.

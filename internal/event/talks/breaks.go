@@ -106,7 +106,8 @@ func readEarlierBreaks(ctx context.Context, q state.Querier, stream int64, all [
 		isBreak := t.DoNotRecord && breaktitle.NamesSpeaker(t.Speakers) && breaktitle.IsBreak(t.Title, t.Speakers)
 		if isBreak && isMigrated {
 			isBreak, err = state.Value[bool](ctx, q, "earlier break",
-				`SELECT EXISTS (SELECT 1 FROM talk_before_reviews WHERE video_id = ? AND talk = ? AND speakers = ?)`, stream, t.ID, t.Speakers)
+				`SELECT EXISTS (SELECT 1 FROM talk_before_reviews WHERE video_id = ? AND talk = ? AND speakers = ?)`,
+				stream, t.ID, t.Speakers)
 		}
 		if isBreak {
 			found = append(found, breakOf(t))

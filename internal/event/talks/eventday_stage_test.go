@@ -211,7 +211,11 @@ func (d *eventDay) attempt(a action, isCertain bool) {
 }
 
 func (d *eventDay) disturb() {
-	faults := []action{{kind: stall, length: 12 * time.Second}, {kind: restart, length: 40 * time.Second}, {kind: outage, length: 4 * time.Minute}}
+	faults := []action{
+		{kind: stall, length: 12 * time.Second},
+		{kind: restart, length: 40 * time.Second},
+		{kind: outage, length: 4 * time.Minute},
+	}
 	for _, fault := range faults {
 		if d.chance(30) {
 			fault.at = doorsOpen.Add(d.between(time.Minute, d.end.Sub(doorsOpen)-5*time.Minute))

@@ -120,7 +120,8 @@ func newVenue(t *testing.T, day *eventDay) *venue {
 		}
 	})
 	ctx, c := t.Context(), catalog.New(db, db)
-	v := &venue{t: t, day: day, db: db, catalog: &stallingCatalog{Catalog: c}, talks: talks.New(db, db), now: doorsOpen, broken: map[promise]string{}}
+	v := &venue{t: t, day: day, db: db, now: doorsOpen, broken: map[promise]string{}}
+	v.catalog, v.talks = &stallingCatalog{Catalog: c}, talks.New(db, db)
 	db.SetNow(v.now)
 	_, err := c.CreateUser(ctx, catalog.NewUser{
 		Name: "ada", PasswordHash: "-", Role: catalog.RegularUser, Quota: catalog.Unlimited, DailyQuota: catalog.Unlimited,
@@ -128,7 +129,9 @@ func newVenue(t *testing.T, day *eventDay) *venue {
 	assert.NoError(t, err)
 	channel, err := c.Channel(ctx, "ada_channel")
 	assert.NoError(t, err)
-	v.stream, err = c.CreateLive(ctx, catalog.NewLive{ChannelID: channel.ID, Name: "Hall", Privacy: catalog.Public, Permanent: true, SaveReplay: true})
+	v.stream, err = c.CreateLive(ctx, catalog.NewLive{
+		ChannelID: channel.ID, Name: "Hall", Privacy: catalog.Public, Permanent: true, SaveReplay: true,
+	})
 	assert.NoError(t, err)
 	assert.NoError(t, v.talks.Save(ctx, v.stream.ID, 0, day.program))
 	r := register.New(c, noRecordings{}, register.Options{Talks: v.talks, LengthFrom: v.lengthFrom})

@@ -53,7 +53,8 @@ func TestSuspicions(t *testing.T) {
 				name, text, _ := strings.Cut(press, ":")
 				length, err := time.ParseDuration(text)
 				assert.NoError(t, err)
-				takes = append(takes, take{recording: name, talk: strings.Trim(name, "-"), refused: name == "R", start: at, end: at.Add(length)})
+				talk := strings.Trim(name, "-")
+				takes = append(takes, take{recording: name, talk: talk, refused: name == "R", start: at, end: at.Add(length)})
 				at = at.Add(length)
 			}
 			var got []string

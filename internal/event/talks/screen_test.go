@@ -54,7 +54,9 @@ func newStage(t *testing.T, db *fsmtest.State, program ...Talk) *stage {
 	assert.NoError(t, err)
 	channel, err := s.catalog.Channel(ctx, "ada_channel")
 	assert.NoError(t, err)
-	s.stream, err = s.catalog.CreateLive(ctx, catalog.NewLive{ChannelID: channel.ID, Name: "Hall", Privacy: catalog.Public, SaveReplay: true})
+	s.stream, err = s.catalog.CreateLive(ctx, catalog.NewLive{
+		ChannelID: channel.ID, Name: "Hall", Privacy: catalog.Public, SaveReplay: true,
+	})
 	assert.NoError(t, err)
 	for i := range program {
 		program[i].Start = db.Now().Add(time.Duration(i) * 30 * time.Minute)
@@ -193,8 +195,9 @@ func startBreak(t *testing.T, db *fsmtest.State) {
 	expect("", "coffee") // the end of a broadcast ends its break
 	s.expectPublic(append(replays, s.give("b")...), true, false, true)
 	cutoff, err := s.catalog.Cutoff(t.Context(), s.stream.UUID)
-	if err != nil || cutoff.ForbidsThumbnail() {
-		t.Errorf("a break forbids the room's thumbnail (%v)", err)
+	assert.NoError(t, err)
+	if cutoff.ForbidsThumbnail() {
+		t.Error("a break forbids the room's thumbnail")
 	}
 }
 
@@ -233,8 +236,9 @@ func TestScreeningAfterUpgrade(t *testing.T) {
 	s.upgrade()
 	s.expectPublic(replays, true, true, false) // an upgrade withdraws nothing
 	entry, err := s.unrecordedBreak(t.Context(), s.stream.ID)
-	if err != nil || entry == nil || !entry.IsBreak() {
-		t.Fatalf("unrecordedBreak = %+v, %v; want lunch", entry, err)
+	assert.NoError(t, err)
+	if entry == nil || !entry.IsBreak() {
+		t.Fatalf("unrecordedBreak = %+v, want lunch", entry)
 	}
 	s.press("lunch")
 	s.broadcast(false)

@@ -38,14 +38,21 @@ func (s Screener) Run(ctx context.Context) {
 	var timer <-chan time.Time
 	for {
 		rooms, err := store.roomStates(ctx)
+		if err != nil && ctx.Err() == nil {
+			s.Log.Warn("failed to list the rooms to screen", "error", err)
+		}
 		mustRepeat := err != nil
 		for _, r := range rooms {
 			mustRepeat = mustRepeat || r.isLive
 			if screened[r.stream] == r {
 				continue
 			}
-			if err := s.screen(ctx, r); err != nil {
-				s.Log.Debug("failed to screen the replays of a room", "live", r.uuid, "error", err)
+			err := s.screen(ctx, r)
+			if ctx.Err() != nil {
+				return
+			}
+			if err != nil {
+				s.Log.Warn("failed to screen the replays of a room", "live", r.uuid, "error", err)
 				mustRepeat = true
 				continue
 			}
