@@ -1,6 +1,7 @@
 package recording
 
 import (
+	"bytes"
 	"cmp"
 	"maps"
 	"math"
@@ -63,9 +64,9 @@ func (m *MergePlan) Bytes() (n int64) {
 // PlanMerge compares two replicas, and returns the changes that complete the local replica with
 // segments from the remote replica. It does no I/O.
 //
-// Segments with the same number are identical on all nodes, with one exception: after a crash,
-// Repair has to guess the boundaries of the last few segments. If two segments with the same number
-// differ, the run with more media wins.
+// Segments with the same number are identical on all nodes, with two exceptions. After a crash,
+// Repair has to guess the boundaries of the last few segments. After a failover, two nodes may have
+// mixed the end of a language. If two segments with the same number differ, the run with more media wins.
 func PlanMerge(local, remote []Listing) MergePlan {
 	var m MergePlan
 	localRuns, remoteRuns := groupByInit(local), groupByInit(remote)
@@ -162,19 +163,36 @@ func (m *MergePlan) addCuts(local []runPrefix) {
 // resolveConflict finds the first segment that differs between two runs. It compares how much media
 // each run has from that segment on, and cuts the run with less media at that segment.
 func resolveConflict(local, remote *runPrefix) {
+	isLanguage := IsLanguage(local.Run.Rendition)
 	for number := max(local.Run.First, remote.Run.First); number < min(local.end(), remote.end()); number++ {
 		i, j := int(number-local.Run.First), int(number-remote.Run.First)
 		a, b := &local.entries[i], &remote.entries[j]
-		if a.Size == b.Size && a.Start == b.Start {
+		isSameMix := !isLanguage || a.SHA256 == b.SHA256 // different audio can have the same size
+		if a.Size == b.Size && a.Start == b.Start && isSameMix {
 			continue
 		}
-		if remote.bytes(j) > local.bytes(i) {
+		prefersRemote := remote.bytes(j) > local.bytes(i)
+		if isLanguage {
+			prefersRemote = compareMixes(remote, local, b, a) > 0
+		}
+		if prefersRemote {
 			local.count = i
 		} else {
 			remote.count = j
 		}
 		return
 	}
+}
+
+// compareMixes ranks two runs of a language that differ at the entries x and y. It leaves no tie, so
+// that all nodes choose the same run. The run that starts earlier is usually the ingest node's.
+func compareMixes(a, b *runPrefix, x, y *entry) int {
+	lastA, lastB := &a.entries[a.count-1], &b.entries[b.count-1]
+	return cmp.Or(
+		cmp.Compare(lastA.Start+lastA.Duration, lastB.Start+lastB.Duration),
+		cmp.Compare(b.Run.First, a.Run.First),
+		bytes.Compare(x.SHA256[:], y.SHA256[:]),
+	)
 }
 
 // addMissing adds pieces for those segments of the remote run that no local run has. planned holds

@@ -317,3 +317,31 @@ func FuzzListing(f *testing.F) {
 		}
 	})
 }
+
+// Two nodes have mixed a language, with packets of the same size. Exactly one must take the other's.
+func TestMixesOfLanguageConverge(t *testing.T) {
+	mix := func(first uint64, n int, hash byte) []Listing {
+		l := newListing(7, first, n)
+		l.Run.Rendition = LanguageID("fr")
+		l.Run.deriveFields()
+		for i := range l.entries {
+			l.entries[i].SHA256[0] = hash
+		}
+		return []Listing{l}
+	}
+	for name, tt := range map[string]struct{ winner, loser []Listing }{
+		"ends later":     {mix(6, 7, 1), mix(1, 10, 2)},
+		"starts earlier": {mix(1, 10, 1), mix(6, 5, 2)},
+		"same segments":  {mix(1, 10, 2), mix(1, 10, 1)},
+	} {
+		m := PlanMerge(tt.winner, tt.loser)
+		overlaps := func(p Piece) bool { return p.Run.First+uint64(p.Len()) > tt.winner[0].Run.First }
+		if len(m.Cuts) > 0 || slices.ContainsFunc(m.Pieces, overlaps) {
+			t.Errorf("%s: the winner changes", name)
+		}
+		m = PlanMerge(tt.loser, tt.winner)
+		if len(m.Pieces) != 1 || m.Pieces[0].Len() != tt.winner[0].Len() {
+			t.Errorf("%s: the loser takes %d pieces, want the winner's whole run", name, len(m.Pieces))
+		}
+	}
+}
