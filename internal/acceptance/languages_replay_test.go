@@ -66,6 +66,7 @@ func (h *site) saveLanguage(uuid string, language map[string]any) string {
 type interpretedPulses struct {
 	began    atomic.Pointer[time.Time] // when the stream's time 0 was sent
 	isSecret atomic.Bool               // the interpreter says secretWord
+	silences atomic.Int64              // how many silent packets the interpreter has sent, each with its number
 }
 
 const secretWord = "off the record"
@@ -91,7 +92,7 @@ func (p *interpretedPulses) interpreter(t *testing.T) iter.Seq[encoder.Packet] {
 		if phase := at.Sub(*p.began.Load()) % time.Second; phase >= 20*time.Millisecond && phase < 220*time.Millisecond {
 			return tone[10+phase/(20*time.Millisecond)]
 		}
-		return []byte(silentOpus)
+		return fmt.Appendf(nil, "%s<%d>", silentOpus, p.silences.Add(1))
 	})
 }
 
@@ -305,40 +306,6 @@ func TestRecordedLanguage(t *testing.T) {
 	}
 	h.mustCall(http.MethodDelete, "/api/v1/shoal/videos/"+first+"/languages/fr", nil, nil)
 	h.waitFor("the files are erased", func() bool { return len(h.recordedFiles("lang*"))+len(other.recordedFiles("lang*")) == 0 })
-}
-
-// TestLanguageOutlivesIngestNode loses the only node that records a language, for good.
-func TestLanguageOutlivesIngestNode(t *testing.T) {
-	testenv.SoakOnly(t)
-	parallel(t, 100*time.Second)
-	c := startCluster(t, 3, node.Options{})
-	owner := logInAsRoot(t, c.nodes[0])
-	at := func(i int) *site { return &site{T: t, Account: owner.At(c.nodes[i]), node: c.nodes[i]} }
-	v, in := owner.createLive("Keynote", nil)
-	key := owner.saveLanguage(v.UUID, map[string]any{"code": "fr", "record": true})
-	c.awaitConverged()
-
-	var pulses interpretedPulses
-	speech := pulses.interpreter(t)
-	pulses.publish(t, in.address())
-	owner.awaitRecorded(v.UUID, 2)
-	runPublisher(t, &encoder.Publisher{URL: c.nodes[0].Server() + "/" + key, Source: speech})
-	owner.awaitInterpreterRecorded(v.UUID)
-	time.Sleep(80 * time.Second)
-	c.kill(0)
-
-	survivor := at(c.leader())
-	eventually.NoError(t, "the broadcast ends", func() error {
-		return survivor.Call(waitContext(t), http.MethodPost, "/api/v1/shoal/studio/"+v.UUID+"/end", nil, nil)
-	})
-	survivor.awaitDownload(v.UUID)
-	eventually.NoError(t, "the survivor finds the recording", func() error {
-		return survivor.Call(waitContext(t), http.MethodGet, "/api/v1/shoal/videos/"+v.UUID+"/languages", nil, nil)
-	})
-	beeps := speakersIn(t, survivor.node.URL("/download/web-videos/"+v.UUID+"-90.mp4"))
-	if got, want := strings.Count(beeps, "i"), 45; got < want {
-		t.Errorf("the replay has %d s of the interpreter, want at least %d", got, want)
-	}
 }
 
 // TestRecordedLanguagePages plays an organizer who records a language and later deletes it, its

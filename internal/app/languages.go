@@ -1,10 +1,13 @@
 package app
 
 import (
+	"context"
+
 	"shoal/cluster/state"
 	"shoal/internal/event/languages"
 	"shoal/internal/live"
 	"shoal/internal/live/broadcast"
+	"shoal/internal/live/m3u8"
 	"shoal/internal/media"
 	"shoal/internal/storage/replaylanguages"
 	"shoal/relay/icecast"
@@ -32,6 +35,7 @@ func (n *features) attachLanguages() {
 	}
 	routes.RegisterJobs(n.jobs)
 	n.mount(routes)
+	n.serve(untilCanceled("languages", n.languages.Store.WatchTalks))
 	n.checks.Add(routes.RecordingCheck(n.recorder.Languages))
 	n.mount(replaylanguages.Routes{Store: n.replayLanguages, Replicas: n.replicas, FilePath: vod.LanguagePath})
 }
@@ -44,12 +48,23 @@ func (n *streams) newLanguageRecorder(store *languages.Store) *replay.Languages 
 		}
 		return n.relay.Request(id)
 	}
+	fetch := func(ctx context.Context, s *media.Segment) {
+		if n.relay != nil {
+			const count = 1
+			_, _ = n.relay.Fetch(ctx, s.Init.Live, m3u8.SegmentName(media.Main, s.Init.Epoch, s.Number, count)) // the mixer retries
+		}
+	}
+	ingestNode := func(id media.LiveID) string {
+		status, _ := n.later.broadcastStatus(id)
+		return status.Node
+	}
 	return replay.NewLanguages(replay.LanguageOptions{
-		Store:            store,
-		Find:             find,
-		IsLocal:          func(id media.LiveID) bool { return n.later.lives.Get().IsLocal(id) },
-		InUnrecordedTalk: n.library.InUnrecordedTalk,
-		Sandbox:          n.sandbox,
+		Store:      store,
+		Find:       find,
+		Fetch:      fetch,
+		IngestNode: ingestNode,
+		IsOnline:   n.agent.Alive,
+		Sandbox:    n.sandbox,
 	})
 }
 

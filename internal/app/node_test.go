@@ -38,7 +38,7 @@ func TestNodeWithAllFeatures(t *testing.T) {
 	n := apptest.Start(t, apptest.Config(t, allFeatures...))
 	defer n.Stop()
 	golden.AppendOnly(t, "routes.golden", n.Patterns())
-	want := []string{"rtsp", "whip", "srt", "icecast", "rtmps", "rtmp", "running broadcasts", "bucket setting", "radio listeners", "titles", "captions", "moq", "webtransport", "http3", "https", "http", "search index", "federation", "webhooks", "API tokens", "talks during an upgrade", "postponed talks", "reviews", "unrecorded talks", "safety delays", "audience history", "alerts", "stream findings", "heartbeat", "checks", "publishing", "partial replays", "stream monitor", "dead air", "episodes from archives", "play log", "presenters", "edge disk cache", "relays", "mesh", "tracker", "whep", "revocation", "restrictions", "backups", "account keys", "hall check", "pulled streams", "line meter", "recordings disk"}
+	want := []string{"rtsp", "whip", "srt", "icecast", "rtmps", "rtmp", "running broadcasts", "bucket setting", "radio listeners", "titles", "captions", "moq", "webtransport", "http3", "https", "http", "search index", "federation", "webhooks", "API tokens", "talks during an upgrade", "postponed talks", "reviews", "unrecorded talks", "languages", "safety delays", "audience history", "alerts", "stream findings", "heartbeat", "checks", "publishing", "partial replays", "stream monitor", "dead air", "episodes from archives", "play log", "presenters", "edge disk cache", "relays", "mesh", "tracker", "whep", "revocation", "restrictions", "backups", "account keys", "hall check", "pulled streams", "line meter", "recordings disk"}
 	if got := n.StopOrder(); !slices.Equal(got, want) {
 		t.Errorf("stop order is %q, want %q", got, want)
 	}

@@ -55,6 +55,8 @@ type Init struct {
 	// Start is the decode time that corresponds to Date, on the epoch's clock.
 	Start time.Duration
 
+	// IsLocal reports that this node has ingested the run. It is not relayed.
+	IsLocal bool
 	// Interpretation is set only in the Init of a recorded language, which never leaves its node.
 	Interpretation Interpretation
 

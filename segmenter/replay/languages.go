@@ -3,6 +3,7 @@ package replay
 import (
 	"context"
 	"sync"
+	"time"
 
 	"shoal/internal/event/languages"
 	"shoal/internal/live"
@@ -17,11 +18,12 @@ type LanguageOptions struct {
 	// Find returns a stream from this node's memory, and starts to fetch one that another node
 	// receives. It must not wait.
 	Find func(media.LiveID) (*live.Stream, bool)
-	// IsLocal reports whether this node ingests a stream.
-	IsLocal func(media.LiveID) bool
-	// InUnrecordedTalk reports whether a stream is in a talk that must not be recorded.
-	InUnrecordedTalk func(media.LiveID) bool
-	Sandbox          *sandbox.Sandbox
+	// Fetch loads the parts of a segment that are only on other nodes into its stream, if it can.
+	Fetch func(context.Context, *media.Segment)
+	// IngestNode returns the ID of a stream's ingest node.
+	IngestNode func(media.LiveID) string
+	IsOnline   func(node string) bool
+	Sandbox    *sandbox.Sandbox
 }
 
 // Languages adds interpreters' audio to the recordings of their streams. It implements
@@ -63,11 +65,13 @@ func (l *Languages) start(stream *live.Stream) *sharedMixer {
 	ctx, cancel := context.WithCancel(context.Background())
 	m := &sharedMixer{
 		Mixer: mixer.New(mixer.Options{
-			Parent:           stream,
-			Languages:        func(ctx context.Context) ([]mixer.Language, error) { return l.recorded(ctx, stream.ID()) },
-			IsLocal:          func() bool { return l.opts.IsLocal(stream.ID()) },
-			InUnrecordedTalk: func() bool { return l.opts.InUnrecordedTalk(stream.ID()) },
-			Sandbox:          l.opts.Sandbox,
+			Parent:     stream,
+			Languages:  func(ctx context.Context) ([]mixer.Language, error) { return l.recorded(ctx, stream.ID()) },
+			Withheld:   func() (from, until time.Time) { return l.opts.Store.Withholding.Period(stream.ID()) },
+			IngestNode: func() string { return l.opts.IngestNode(stream.ID()) },
+			IsOnline:   l.opts.IsOnline,
+			Fetch:      l.opts.Fetch,
+			Sandbox:    l.opts.Sandbox,
 		}),
 		cancel: cancel,
 		done:   make(chan struct{}),

@@ -24,6 +24,7 @@ import (
 	"shoal/internal/storage/recording"
 	"shoal/internal/storage/replica"
 	"shoal/internal/sys/retry"
+	"shoal/segmenter/internal/mixer"
 	"shoal/segmenter/recorder"
 )
 
@@ -99,18 +100,19 @@ func (r Recorder) start(ctx context.Context, stream *live.Stream, name, session 
 	prepare := func() error { return r.prepare(context.WithoutCancel(ctx), session) }
 	cfg.Storage = &preparedTarget{Target: target, prepare: sync.OnceValue(prepare)}
 	cfg.Room, cfg.Watch, cfg.CachesSamples = target.HasRoom, target.WatchWrite, r.Store.CachesSamples
-	releaseMixer := func() {}
+	a := &activeRecording{owner: r, session: session, releaseMixer: func() {}, finished: make(chan struct{})}
 	// Interpreters' audio is mixed in only for replays. A recording with Keep serves only rewinding.
 	isForReplay := cfg.Keep == 0 && cfg.DropoutOf == ""
 	if isForReplay && r.Languages != nil {
-		cfg.Languages, releaseMixer = r.Languages.acquire(stream)
+		a.mixer, a.releaseMixer = r.Languages.acquire(stream)
+		cfg.Languages = a.mixer
 	}
-	rec, err := recorder.Record(stream, dir, cfg, r.logFaults(name))
+	a.Recorder, err = recorder.Record(stream, dir, cfg, r.logFaults(name))
 	if err != nil {
-		releaseMixer()
+		a.releaseMixer()
 		return nil, err
 	}
-	return &activeRecording{Recorder: rec, owner: r, session: session, releaseMixer: releaseMixer, finished: make(chan struct{})}, nil
+	return a, nil
 }
 
 // preparedTarget prepares a recording's directory on the recorder's goroutine, so that no encoder
@@ -282,6 +284,7 @@ type activeRecording struct {
 	owner   Recorder
 	session string
 
+	mixer        *mixer.Mixer // may be nil
 	releaseMixer func()
 
 	finishing sync.Once
@@ -309,6 +312,7 @@ func (a *activeRecording) Finish(ctx context.Context) (*broadcast.Recorded, erro
 
 func (a *activeRecording) finish() (*broadcast.Recorded, error) {
 	s, err := a.Recorder.Finish(context.Background())
+	a.completeLanguages()
 	a.releaseMixer()
 	r := toRecorded(s.Summary)
 	if s.Err != nil {
@@ -331,6 +335,18 @@ func (a *activeRecording) finish() (*broadcast.Recorded, error) {
 		r.Lost = s.Lost - s.Unreceived // media that never reached this node is not the disk's loss
 	}
 	return r, err
+}
+
+// completeLanguages adds the end of the languages that a lost ingest node has not passed on.
+func (a *activeRecording) completeLanguages() {
+	if a.mixer == nil {
+		return
+	}
+	for id, segments := range a.mixer.Spares() {
+		if err := a.owner.Replicas.Lifecycle.CompleteLanguage(a.session, id, segments); err != nil {
+			a.owner.Log.Error("failed to complete recorded language", "session", a.session, "error", err)
+		}
+	}
 }
 
 // Progress implements broadcast.Recording.

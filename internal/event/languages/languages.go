@@ -65,6 +65,8 @@ func (l language) streamID(variant string) media.LiveID {
 
 // Store looks up languages. It is safe for concurrent use.
 type Store struct {
+	Withholding *Withholding
+
 	reader   state.Reader
 	settings *streamconfig.Store
 	library  *library.Library
@@ -81,7 +83,7 @@ type snapshot struct {
 
 // NewStore returns a Store. The library must use its AccessRules to authorize requests for languages.
 func NewStore(r state.Reader, settings *streamconfig.Store, lib *library.Library) *Store {
-	return &Store{reader: r, settings: settings, library: lib}
+	return &Store{Withholding: &Withholding{InUnrecordedTalk: lib.InUnrecordedTalk}, reader: r, settings: settings, library: lib}
 }
 
 // onAirID returns the ID of a language's stream while its parent is on the air. lastWithheld is the

@@ -52,7 +52,7 @@ func (a API) recordingState(c *api.Call, l language, parent *catalog.Video, isOn
 		switch {
 		case !savesReplay(&s):
 			return "off", nil
-		case isOnAir && !a.Register.Store.library.InUnrecordedTalk(l.parent):
+		case isOnAir && !a.Register.Store.Withholding.isActive(l.parent):
 			return "on", nil
 		}
 		return "standby", nil
@@ -75,8 +75,6 @@ type Progress struct {
 	// While no interpreter is connected, the parent's own audio (the "original") is recorded instead.
 	// OriginalErr is why the latest segment has silence in its place.
 	OriginalErr error
-	// After an unrecorded talk, interpreters are left out until WithheldUntil, because they trail it.
-	WithheldUntil time.Time
 }
 
 // Recordings records the languages of the streams that this node ingests.
@@ -137,14 +135,11 @@ func (a API) observeRecordings(ctx context.Context, recordings Recordings) ([]he
 // judgeRecording returns the health of one language's recording.
 func (a API) judgeRecording(parent *broadcast.Status, l RecordedLanguage, p Progress) health.Result {
 	subject := string(parent.ID)
-	if parent.State != broadcast.Running || a.Register.Store.library.InUnrecordedTalk(parent.ID) {
+	if parent.State != broadcast.Running || a.Register.Store.Withholding.isActive(parent.ID) {
 		return health.NotDue(subject)
 	}
 	if silence, ok := a.Lives.Feeding(parent.ID); ok && silence >= sourceTimeout {
 		return health.NotDue(subject) // there is no video to accompany
-	}
-	if time.Now().Before(p.WithheldUntil) {
-		return health.NotDue(subject)
 	}
 	isSpeaking := a.hasSource(l.Stream)
 	switch {

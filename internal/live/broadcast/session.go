@@ -259,6 +259,7 @@ type output struct{ *Session }
 
 // Begin implements Output.
 func (o output) Begin(i *media.Init) error {
+	i.IsLocal = true
 	if o.request.isFiller() { // a fallback without a scheduled show; unrelated to the filler segments below
 		i.Reason = media.ReasonFallback
 	}

@@ -52,3 +52,13 @@ func (m *Manager) ExtendLanguage(session string, x *recording.Extension) error {
 	defer m.lockFiles(session)()
 	return x.Apply(dir)
 }
+
+// CompleteLanguage calls recording.CompleteLanguage for a local recording whose recorder has finished.
+func (m *Manager) CompleteLanguage(session string, id media.RenditionID, segments []*media.Segment) error {
+	dir, err := m.opts.Store.Recording(session)
+	if err != nil {
+		return err
+	}
+	defer m.lockFiles(session)()
+	return recording.CompleteLanguage(dir, id, segments)
+}

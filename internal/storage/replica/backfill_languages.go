@@ -10,7 +10,7 @@ import (
 )
 
 // BackfillLanguages copies what the given node has added to the languages of a running recording.
-// Only a stream's ingest node records them, so they would otherwise be lost with that node.
+// Only a stream's ingest node records them, and a standby has no more than their end in memory.
 func (m *Manager) BackfillLanguages(ctx context.Context, session, node string) error {
 	release, ok := m.reserveBackfill(session)
 	if !ok {

@@ -9,15 +9,11 @@ import (
 	"sync"
 	"time"
 
-	"shoal/internal/live"
 	"shoal/internal/media"
 	"shoal/internal/media/audiopipe"
 	"shoal/internal/sys/ffmpeg"
 	"shoal/internal/sys/sandbox"
 )
-
-// This file converts audio to Opus packets with ffmpeg. A run is the media that shares one
-// media.Init, and so has one clock. A "media time" is a time on that clock.
 
 // At a constant bit rate all packets have the same size, so the output needs no container. A run's
 // audio is gapless and aresample replaces what cannot be decoded, so counting packets gives their times.
@@ -33,7 +29,6 @@ const (
 	maxHeldBack = 250 * time.Millisecond
 	// stallTimeout is how long ffmpeg may produce nothing although it has input.
 	stallTimeout = 8 * time.Second
-	retryDelay   = 30 * time.Second
 )
 
 var (
@@ -43,7 +38,6 @@ var (
 
 // conversion is an ffmpeg process that converts one run's audio, from some segment on.
 type conversion struct {
-	init   *media.Init
 	framer *audiopipe.Framer
 	input  chan []byte
 	cancel context.CancelFunc
@@ -54,26 +48,27 @@ type conversion struct {
 	part       int
 	hasInput   bool
 	start, end time.Duration // media times of the input so far
-	fedAt      time.Time     // when the input last grew after ffmpeg had caught up
 
-	mu       sync.Mutex
-	output   frames    // their times count from the start of the input
-	outputAt time.Time // when the latest packet was read
+	checkedEnd time.Duration // convertedEnd at the latest hasReached
+	workedAt   time.Duration // the uptime when ffmpeg had last advanced, or had nothing to do
+
+	mu     sync.Mutex
+	output frames // their times count from the start of the input
 }
 
-func startConversion(ctx context.Context, box *sandbox.Sandbox, first *media.Segment) (*conversion, error) {
+func startConversion(ctx context.Context, box *sandbox.Sandbox, first *media.Segment, now instant) (*conversion, error) {
 	framer, err := audiopipe.NewFramer(first.Init.Track(media.Audio).Codec)
 	if err != nil {
 		return nil, err
 	}
 	ctx, cancel := context.WithCancel(ctx)
 	c := &conversion{
-		init:    first.Init,
-		framer:  framer,
-		input:   make(chan []byte, 256),
-		cancel:  cancel,
-		done:    make(chan struct{}),
-		segment: first.Number,
+		framer:   framer,
+		input:    make(chan []byte, 256),
+		cancel:   cancel,
+		done:     make(chan struct{}),
+		segment:  first.Number,
+		workedAt: now.uptime,
 	}
 	args := strings.Fields(inputArgs + " " + framer.Demuxer + " " + outputArgs)
 	go func() {
@@ -92,18 +87,18 @@ func (c *conversion) read(out io.Reader) error {
 		}
 		c.mu.Lock()
 		c.output = append(c.output, frame{start: start, ticks: stereo.FrameTicks(opusRate), data: packet})
-		c.outputAt = time.Now()
 		c.mu.Unlock()
 	}
 }
 
-// feed queues the run's new parts without blocking. It stops at a segment that w lacks.
-func (c *conversion) feed(w *live.Window) {
+// feed queues the run's new parts without blocking. It stops at audio that the run lacks.
+func (c *conversion) feed(r *run) {
 	for len(c.input) < cap(c.input) {
-		s := w.Segment(c.segment)
-		switch {
-		case s == nil || !isSameRun(s.Init, c.init):
+		i, isKnown := r.search(c.segment)
+		if !isKnown || !r.hasAudio(r.segments[i].Segment) {
 			return
+		}
+		switch s := r.segments[i]; {
 		case c.part < len(s.Parts):
 			c.feedPart(s.Parts[c.part])
 			c.part++
@@ -116,16 +111,8 @@ func (c *conversion) feed(w *live.Window) {
 }
 
 func (c *conversion) feedPart(p *media.Part) {
-	// Restart the stall timer only if ffmpeg has caught up. Otherwise new input would hide a stall.
-	hasCaughtUp := c.end-c.convertedEnd() <= maxHeldBack
-	if hasCaughtUp {
-		c.fedAt = time.Now()
-	}
 	var data []byte
 	for _, chunk := range p.Chunks {
-		if chunk.Track != c.init.Track(media.Audio).ID {
-			continue
-		}
 		if !c.hasInput {
 			c.hasInput, c.start = true, chunk.Start()
 		}
@@ -152,20 +139,19 @@ func (c *conversion) convertedEnd() time.Duration {
 // hasReached reports whether no more packets can be expected before a media time. That is so
 // if the output has passed that time, or if ffmpeg has converted all of its input except what it
 // may hold back. hasReached fails if ffmpeg has exited or stalled.
-func (c *conversion) hasReached(to time.Duration, now time.Time) (bool, error) {
+func (c *conversion) hasReached(to time.Duration, now instant) (bool, error) {
 	if c.hasExited() {
 		return false, c.err
 	}
-	if c.convertedEnd() >= min(to, c.end-maxHeldBack) {
-		return true, nil
+	end := c.convertedEnd()
+	hasReached := end >= min(to, c.end-maxHeldBack)
+	if hasReached || end > c.checkedEnd {
+		c.checkedEnd, c.workedAt = end, now.uptime
 	}
-	c.mu.Lock()
-	defer c.mu.Unlock()
-	idleTime := min(now.Sub(c.fedAt), now.Sub(c.outputAt))
-	if idleTime > stallTimeout {
+	if now.uptime-c.workedAt > stallTimeout {
 		return false, errStalled
 	}
-	return false, nil
+	return hasReached, nil
 }
 
 func (c *conversion) hasExited() bool {
@@ -177,14 +163,20 @@ func (c *conversion) hasExited() bool {
 	}
 }
 
-// framesBetween returns the packets that start between two media times. It forgets much earlier ones.
-func (c *conversion) framesBetween(from, to time.Duration) (between frames) {
+// forgetBefore drops the packets that start before a media time.
+func (c *conversion) forgetBefore(t time.Duration) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	// The last packet stays, for convertedEnd.
-	for len(c.output) > 1 && c.start+c.output[0].start < from-time.Second {
+	for len(c.output) > 1 && c.start+c.output[0].start < t {
 		c.output = c.output[1:]
 	}
+}
+
+// framesBetween returns the packets that start between two media times.
+func (c *conversion) framesBetween(from, to time.Duration) (between frames) {
+	c.mu.Lock()
+	defer c.mu.Unlock()
 	for _, f := range c.output {
 		f.start += c.start
 		if f.start >= from && f.start < to {
@@ -194,7 +186,7 @@ func (c *conversion) framesBetween(from, to time.Duration) (between frames) {
 	return between
 }
 
-// stop ends the process. Its packets remain available.
+// stop ends the process.
 func (c *conversion) stop() {
 	c.cancel()
 	<-c.done

@@ -1,28 +1,24 @@
 // Package mixer turns interpreters' audio into renditions of their "parent", the stream that they
 // translate, for its recording.
 //
-// An interpreter's stream has its own clock, and may come from another node. Live players keep it as
-// far from its live edge as the video is from its own, so what reaches a node together is heard
-// together. A Mixer therefore aligns the streams by when their media arrives, and compares no clocks
-// of different machines.
-//
-// For each of the parent's segments, it builds a segment of gapless Opus with the same number and
+// For each of the parent's segments, a Mixer builds a segment of gapless Opus with the same number and
 // times. An interpreter's packets are copied. Where there are none, it inserts the original audio, or
 // else silence. ffmpeg converts what is not Opus. A break has no segments, and an unrecorded segment
-// gets no media. After an unrecorded talk, the interpreters stay left out for interpreterLag. The
-// Unrecorded flags of an interpreter's stream are ignored, because they cover its own whole segments,
-// which reach into the talk before.
+// gets no media.
 //
-// A "run" is the media that shares one media.Init, and so has one clock. Its "zero" is the wall-clock
-// time at which its media time 0 would have arrived here. The difference between two zeros converts
-// one run's media times to another's.
+// A "run" is the media that shares one media.Init. Each run has its own timestamps, and may come from
+// another node. A clock anchors the run to this node's time while it arrives at a steady pace. From then
+// on, its packets are placed by their timestamps, however late they arrive. The clocks of different
+// machines are never compared.
 //
-// Two nodes would build different bytes, so only the parent's ingest node mixes.
+// Two nodes build different bytes, so only the node that has ingested a segment records its languages.
+// A standby mixes too, but keeps the result in memory in case that node is lost; see Mixer.Spares.
 package mixer
 
 import (
 	"context"
 	"maps"
+	"math"
 	"slices"
 	"sync"
 	"time"
@@ -38,11 +34,9 @@ const (
 	pollInterval = 70 * time.Millisecond
 	// planInterval is the interval at which the languages are looked up.
 	planInterval = 500 * time.Millisecond
+	// maxPollInterval is the longest time between two polls that is not a pause of this node.
+	maxPollInterval = time.Second
 
-	// A segment waits for an interpreter's audio for maxWait, which covers the pauses that package
-	// normalize fills. Without an interpreter, it waits for minWait, in case one has just begun.
-	minWait = 700 * time.Millisecond
-	maxWait = 3500 * time.Millisecond
 	// At the end of a recording, the last segments are mixed from whatever is there after flushWait.
 	// The recorder waits for them for at most flushTimeout.
 	flushWait    = time.Second
@@ -60,12 +54,14 @@ type Options struct {
 	Parent *live.Stream
 	// Languages returns what is to be recorded now. After an error, the previous result applies.
 	Languages func(context.Context) ([]Language, error)
-	// IsLocal reports whether this node ingests the parent.
-	IsLocal func() bool
-	// InUnrecordedTalk reports whether the parent is in a talk that must not be recorded. Such a talk
-	// can continue during a break, when the parent has no media to show it.
-	InUnrecordedTalk func() bool
-	Sandbox          *sandbox.Sandbox
+	// Withheld returns the latest period in which the interpreters must not be recorded, or zero times.
+	Withheld func() (from, until time.Time)
+	// IngestNode returns the ID of the parent's ingest node.
+	IngestNode func() string
+	IsOnline   func(node string) bool
+	// Fetch loads the absent parts of an interpreter's segment into its stream, if it can.
+	Fetch   func(context.Context, *media.Segment)
+	Sandbox *sandbox.Sandbox
 }
 
 // Status describes the recording of a language.
@@ -75,41 +71,36 @@ type Status struct {
 	WrittenAt, InterpretedAt time.Time
 	// OriginalErr is why the latest segment without an interpreter has silence instead of the original.
 	OriginalErr error
-	// WithheldUntil is when interpreters are recorded again after the latest unrecorded talk.
-	WithheldUntil time.Time
 }
 
 // Mixer mixes the languages of one stream. It implements recorder.Languages, and is safe for
 // concurrent use. When a long broadcast rolls over into a new recording, both recorders share the
 // Mixer, so that the audio stays gapless.
 type Mixer struct {
-	opts Options
+	opts     Options
+	requests chan *media.Segment // for Options.Fetch
 
 	// Owned by Run.
-	parent    *source                      // measures when the parent's media arrives
+	parent    source
 	tracks    map[media.RenditionID]*track // one for each language
-	original  *original                    // supplies the parent's own audio as Opus
 	plannedAt time.Time
-	isLocal   bool
-	next      uint64 // the first of the parent's segments that has not been mixed
-	withheld  withheldPeriod
+	withheld  periods
 
-	mu         sync.Mutex
-	windows    map[media.RenditionID]*live.Window
-	statuses   map[media.RenditionID]Status
-	flushEnd   uint64    // the segments before this number are needed by flushBy
-	flushBy    time.Time // when their wait for an interpreter or for ffmpeg ends
-	sharedNext uint64    // a copy of next, for Flush on other goroutines
-	isMixing   bool
+	mu       sync.Mutex
+	windows  map[media.RenditionID]*live.Window
+	spares   []spareEpoch // oldest first
+	statuses map[media.RenditionID]Status
+	flushEnd uint64    // the segments before this number are needed by flushBy
+	flushBy  time.Time // when their wait for an interpreter or for ffmpeg ends
+	next     uint64    // the first segment that some track has yet to pass
+	isIngest bool      // some of the parent's recent media was ingested here
 }
 
 // New returns a Mixer, which does nothing until Run.
 func New(o Options) *Mixer {
 	return &Mixer{
 		opts:     o,
-		parent:   &source{},
-		tracks:   map[media.RenditionID]*track{},
-		original: &original{sandbox: o.Sandbox},
+		requests: make(chan *media.Segment),
 		windows:  map[media.RenditionID]*live.Window{},
 		statuses: map[media.RenditionID]Status{},
 	}
@@ -117,15 +108,15 @@ func New(o Options) *Mixer {
 
 // Run mixes until ctx ends.
 func (m *Mixer) Run(ctx context.Context) {
-	defer m.original.stop()
+	var fetching sync.WaitGroup
+	defer fetching.Wait()
+	fetching.Go(func() { m.fetch(ctx) })
 	defer m.setTracks(nil)
-	// An unrecorded talk may have ended just before the Mixer began.
-	if at := m.opts.Parent.LastUnrecorded(); !at.IsZero() {
-		m.withheld.extend(at)
-	}
+	now := instant{wall: time.Now()}
 	for {
+		m.poll(ctx, now)
 		interval := planInterval
-		if m.poll(ctx, time.Now()) {
+		if len(m.tracks) > 0 {
 			interval = pollInterval
 		}
 		select {
@@ -133,41 +124,93 @@ func (m *Mixer) Run(ctx context.Context) {
 			return
 		case <-time.After(interval):
 		}
+		now = instant{wall: time.Now(), uptime: now.uptime + min(time.Since(now.wall), maxPollInterval)}
 	}
 }
 
-// poll mixes the segments that are ready, and reports whether there is any language to mix.
-func (m *Mixer) poll(ctx context.Context, now time.Time) (isMixing bool) {
-	if now.Sub(m.plannedAt) >= planInterval {
-		m.plan(ctx, now)
+func (m *Mixer) fetch(ctx context.Context) {
+	for {
+		select {
+		case <-ctx.Done():
+			return
+		case s := <-m.requests:
+			m.opts.Fetch(ctx, s)
+		}
 	}
-	if m.opts.InUnrecordedTalk() {
-		m.withheld.extend(now)
+}
+
+// request starts to fetch a segment, unless a fetch is running. The next poll then repeats it.
+func (m *Mixer) request(s *media.Segment) {
+	select {
+	case m.requests <- s:
+	default:
 	}
-	w := m.opts.Parent.Window(media.Main)
-	if w != nil && len(m.tracks) > 0 {
-		m.mixWindow(ctx, w, now)
-	} else {
-		m.original.stop()
+}
+
+// poll mixes the segments that are ready.
+func (m *Mixer) poll(ctx context.Context, now instant) {
+	if now.wall.Sub(m.plannedAt) >= planInterval {
+		m.plan(ctx, now.wall)
 	}
-	// A node that has stopped ingesting the parent still mixes the segments that are left.
-	isMixing = len(m.tracks) > 0 && (m.isLocal || m.hasSegmentsLeft(w))
+	if len(m.tracks) > 0 {
+		m.observe(now.uptime)
+	}
+	// This follows observe, so that it covers all the audio that has arrived.
+	if from, until := m.opts.Withheld(); !until.IsZero() {
+		m.withheld.add(period{from: from, until: until})
+	}
+	next := uint64(math.MaxUint64)
+	for _, t := range m.tracks {
+		m.advance(ctx, t, now)
+		t.interpreter.maintain(now)
+		if t.mixed == nil {
+			next = 0
+		} else {
+			next = min(next, t.mixed.Number+1)
+		}
+	}
+	m.forgetMixed()
+	m.parent.maintain(now)
 	m.mu.Lock()
 	defer m.mu.Unlock()
-	m.sharedNext, m.isMixing = m.next, isMixing
-	return isMixing
+	m.next = next
+	m.isIngest = slices.ContainsFunc(m.parent.runs, func(r *run) bool { return r.init.IsLocal })
 }
 
-// hasSegmentsLeft reports whether the parent's window, which may be nil, has unmixed segments.
-func (m *Mixer) hasSegmentsLeft(w *live.Window) bool { return w != nil && m.next <= w.Last().Number }
+// observe stores the new media of all streams.
+func (m *Mixer) observe(uptime time.Duration) {
+	observe := func(s *source, stream *live.Stream) {
+		if stream != nil {
+			// The time is read after the window, because a pause in between must not make media early.
+			w := stream.Window(media.Main)
+			s.observe(w, instant{wall: time.Now(), uptime: uptime})
+		}
+	}
+	observe(&m.parent, m.opts.Parent)
+	for _, t := range m.tracks {
+		observe(&t.interpreter, t.language.Stream)
+	}
+}
+
+// forgetMixed drops the parent's segments that no track needs any more. The one before a track's
+// next segment stays, because a packet can reach across their boundary.
+func (m *Mixer) forgetMixed() {
+	for _, r := range m.parent.runs {
+		r.forget(func(s *media.Segment) bool {
+			for _, t := range m.tracks {
+				if !t.hasPassed(s) || t.mixed == s && r.hasAudio(s) {
+					return false
+				}
+			}
+			return true
+		})
+	}
+}
 
 // plan looks up the languages, and adds and removes tracks to match. A language's recording gets no
 // audio from before it was added, and none that was still unmixed when it was removed.
 func (m *Mixer) plan(ctx context.Context, now time.Time) {
-	m.plannedAt, m.isLocal = now, m.opts.IsLocal()
-	if !m.isLocal {
-		return // the tracks stay, because the broadcast's last segments may be pending
-	}
+	m.plannedAt = now
 	languages, err := m.opts.Languages(ctx)
 	if err != nil {
 		return
@@ -182,9 +225,6 @@ func (m *Mixer) plan(ctx context.Context, now time.Time) {
 		t.language = l
 		tracks[id] = t
 	}
-	if len(m.tracks) == 0 {
-		m.parent = &source{} // its measurements are outdated
-	}
 	m.setTracks(tracks)
 }
 
@@ -194,89 +234,28 @@ func (m *Mixer) setTracks(tracks map[media.RenditionID]*track) {
 			t.interpreter.stop()
 		}
 	}
+	if len(tracks) == 0 || len(m.tracks) == 0 {
+		m.parent.stop()
+		m.parent = source{isParent: true}
+	}
 	m.tracks = tracks
 }
 
-func (m *Mixer) mixWindow(ctx context.Context, w *live.Window, now time.Time) {
-	if m.isLocal {
-		m.parent.observe(m.opts.Parent, now)
+// publish passes a track's segment to the recorders, or keeps it as a spare.
+func (m *Mixer) publish(id media.RenditionID, s *media.Segment, originalErr error) {
+	if !s.Init.IsLocal {
+		m.addSpare(id, s)
+		return
 	}
-	for _, t := range m.tracks {
-		t.interpreter.observe(t.language.Stream, now)
-		t.interpreter.convert(ctx, m.opts.Sandbox, now)
-	}
-	m.original.feed(w)
-	for _, s := range w.Retained() {
-		if s.Number < m.next {
-			continue
-		}
-		if !s.Complete || !m.mixSegment(ctx, w, s, now) {
-			return
-		}
-		m.next = s.Number + 1
-	}
-}
-
-// mixSegment mixes one of the parent's complete segments. It returns false if that has to wait.
-func (m *Mixer) mixSegment(ctx context.Context, w *live.Window, s *media.Segment, now time.Time) bool {
-	run := m.parent.runOf(s.Init)
-	if run == nil || !run.isTimed() {
-		return true // the segment is from another node, or from before the first language was added
-	}
-	zero := run.zero()
-	end := zero.Add(s.Start + s.Duration) // when the segment's end arrived
-	m.mu.Lock()
-	isFlushing := s.Number < m.flushEnd
-	isOverdue := isFlushing && now.After(m.flushBy)
-	m.mu.Unlock()
-	var awaitsInterpreter, needsOriginal bool
-	for _, t := range m.tracks {
-		awaitsInterpreter = awaitsInterpreter || t.interpreter.isAwaited(end, now)
-		// A flush has no time to wait for an interpreter first and for ffmpeg afterwards.
-		if awaitsInterpreter && !isFlushing {
-			return false
-		}
-		needsOriginal = needsOriginal || t.lacksInterpreter(s, t.interpreterFrames(s, zero, m.withheld))
-	}
-	needsOriginal = needsOriginal && !s.Unrecorded
-	mayWait := !isFlushing && now.Sub(end) < maxWait
-	if needsOriginal && mayWait && !hasLookahead(w, s) {
-		return false
-	}
-	var original frames
-	var originalErr error
-	hasOriginal := true
-	if needsOriginal {
-		original, hasOriginal, originalErr = m.original.framesOf(ctx, w, s, now)
-	} else {
-		m.original.stop()
-	}
-	isComplete := hasOriginal && !awaitsInterpreter
-	if !isComplete && !isOverdue {
-		return false
-	}
-	for _, t := range m.tracks {
-		// A language gets no segments from before it was added.
-		if end.After(t.since) {
-			mixed := t.mix(s, t.interpreterFrames(s, zero, m.withheld), original)
-			m.publish(t.id, mixed, w.Retained()[0].Number, originalErr)
-		}
-	}
-	return true
-}
-
-// publish adds a segment to a language's window, and drops those before the parent's oldest one.
-func (m *Mixer) publish(id media.RenditionID, s *media.Segment, oldest uint64, originalErr error) {
 	m.mu.Lock()
 	defer m.mu.Unlock()
 	var segments []*media.Segment
 	// A window's segments must be consecutive, so it starts anew after a skipped one.
 	if w := m.windows[id]; w != nil && w.Last().Number+1 == s.Number {
-		segments = slices.DeleteFunc(slices.Clone(w.Segments), func(old *media.Segment) bool { return old.Number < oldest })
+		segments = w.Segments
 	}
-	m.windows[id] = &live.Window{Rendition: id, Segments: append(segments, s)}
+	m.windows[id] = &live.Window{Rendition: id, Segments: appendBounded(segments, s, maxSegments)}
 	status := m.statuses[id]
-	status.WithheldUntil = m.withheld.until
 	status.OriginalErr = nil
 	if !s.Init.Interpretation.Interpreted {
 		status.OriginalErr = originalErr
@@ -291,9 +270,18 @@ func (m *Mixer) Windows() []*live.Window {
 	return slices.Collect(maps.Values(m.windows))
 }
 
-// Flush waits until the segments before number end are mixed, for at most flushTimeout. It
-// implements recorder.Languages.
+// Flush implements recorder.Languages. A standby's recorder has nothing to wait for.
 func (m *Mixer) Flush(end uint64) {
+	m.mu.Lock()
+	isIngest := m.isIngest
+	m.mu.Unlock()
+	if isIngest {
+		m.flush(end)
+	}
+}
+
+// flush waits until the segments before number end are mixed, for at most flushTimeout.
+func (m *Mixer) flush(end uint64) {
 	m.mu.Lock()
 	if end > m.flushEnd {
 		m.flushEnd, m.flushBy = end, time.Now().Add(flushWait)
@@ -302,12 +290,20 @@ func (m *Mixer) Flush(end uint64) {
 	isPending := func() bool {
 		m.mu.Lock()
 		defer m.mu.Unlock()
-		return m.isMixing && m.sharedNext < end
+		return m.next < end
 	}
 	deadline := time.Now().Add(flushTimeout)
 	for isPending() && time.Now().Before(deadline) {
 		time.Sleep(pollInterval / 2)
 	}
+}
+
+// flushState reports whether a flush is waiting for a segment, and whether its time is up.
+func (m *Mixer) flushState(number uint64, now instant) (isFlushing, isOverdue bool) {
+	m.mu.Lock()
+	defer m.mu.Unlock()
+	isFlushing = number < m.flushEnd
+	return isFlushing, isFlushing && now.wall.After(m.flushBy)
 }
 
 // Written implements recorder.Languages.

@@ -2,9 +2,11 @@ package mixer
 
 import (
 	"bytes"
+	"cmp"
 	"context"
 	"fmt"
 	"io"
+	"math"
 	"os"
 	"path/filepath"
 	"slices"
@@ -15,6 +17,7 @@ import (
 	"testing/synctest"
 	"time"
 
+	"shoal/internal/event/languages"
 	"shoal/internal/live"
 	"shoal/internal/media"
 	"shoal/internal/storage/recording"
@@ -37,8 +40,17 @@ type sender struct {
 	stream  *live.Stream
 	speaker string
 	began   time.Time
-	// Packets that are due in this period, which counts from began, arrive at its end.
+	// Packets that are due in this period, which counts from began, arrive at its end. With catchUp,
+	// they follow it at that multiple of real time.
 	outageStart, outageEnd time.Duration
+	catchUp                float64
+	// The sender says nothing for this long before its packet pauseAt, but its timestamps continue.
+	pauseAt int64
+	pause   time.Duration
+	// backlog is how long the first packet of the next run has been queued.
+	backlog time.Duration
+	// relayed gets the same media as stream, like another node.
+	relayed *live.Stream
 
 	inits        uint32
 	chunks       uint64
@@ -47,8 +59,11 @@ type sender struct {
 }
 
 func newSender(t *testing.T, speaker string) *sender {
-	id := media.LiveID(speaker)
-	return &sender{t: t, stream: live.NewHub(live.DefaultConfig()).Open(id, media.Position{}), speaker: speaker, began: time.Now()}
+	return &sender{t: t, stream: newStream(speaker), speaker: speaker, began: time.Now()}
+}
+
+func newStream(id string) *live.Stream {
+	return live.NewHub(live.DefaultConfig()).Open(media.LiveID(id), media.Position{})
 }
 
 // send sends one run of whole segments, with a packet at each interval.
@@ -59,14 +74,21 @@ func (s *sender) send(segments int, interval time.Duration) {
 		Start: time.Duration(s.frames) * frameDuration, Data: map[media.RenditionID][]byte{media.Main: initSegment},
 	}
 	s.inits++
+	if s.relayed != nil {
+		assert.NoError(s.t, s.relayed.Begin(new(*init)))
+	}
+	init.IsLocal = true
 	assert.NoError(s.t, s.stream.Begin(init))
-	due := time.Since(s.began)
+	due := time.Since(s.began) - s.backlog
 	for range segments * framesPerSegment {
+		if s.frames == s.pauseAt {
+			due += s.pause
+		}
 		packet := fmt.Appendf(bytes.Clone(stereo.Silence()), "<%s %d>", s.speaker, due.Milliseconds())
 		due += interval
 		arrival := due
 		if due > s.outageStart {
-			arrival = max(due, s.outageEnd)
+			arrival = max(due, s.outageEnd+time.Duration(float64(due-s.outageStart)/cmp.Or(s.catchUp, math.Inf(1))))
 		}
 		time.Sleep(arrival - time.Since(s.began))
 		c := &media.Chunk{
@@ -76,6 +98,9 @@ func (s *sender) send(segments int, interval time.Duration) {
 		}
 		c.Data = cmaf.Chunk(nil, uint32(c.Seq), c.Track, c.DTS, []cmaf.Sample{{Duration: c.Duration, Sync: true, Payload: packet}})
 		assert.NoError(s.t, s.stream.Append(c))
+		if s.relayed != nil {
+			assert.NoError(s.t, s.relayed.Append(c))
+		}
 		s.chunks++
 		s.frames++
 	}
@@ -88,23 +113,27 @@ type room struct {
 	afterEnd     sync.WaitGroup // senders that outlast the recording
 }
 
+func (r *room) options() Options {
+	withholding := &languages.Withholding{InUnrecordedTalk: func(media.LiveID) bool { return r.floor.isUnrecorded.Load() }}
+	return Options{
+		Parent:   r.floor.stream,
+		Withheld: func() (from, until time.Time) { return withholding.Period(r.floor.stream.ID()) },
+		Languages: func(context.Context) ([]Language, error) {
+			if !r.isRecorded.Load() {
+				return nil, nil
+			}
+			return []Language{{Code: "fr", Name: "Cabine", Stream: r.booth.stream}}, nil
+		},
+	}
+}
+
 // record runs a script on a simulated clock, and returns the recording.
 func record(t *testing.T, script func(*room, *sync.WaitGroup)) *recording.Recording {
 	dir := t.TempDir()
 	synctest.Test(t, func(t *testing.T) {
 		r := &room{floor: newSender(t, "floor"), booth: newSender(t, "booth")}
 		r.isRecorded.Store(true)
-		m := New(Options{
-			Parent:           r.floor.stream,
-			IsLocal:          func() bool { return true },
-			InUnrecordedTalk: r.floor.isUnrecorded.Load,
-			Languages: func(context.Context) ([]Language, error) {
-				if !r.isRecorded.Load() {
-					return nil, nil
-				}
-				return []Language{{Code: "fr", Name: "Cabine", Stream: r.booth.stream}}, nil
-			},
-		})
+		m := New(r.options())
 		go m.Run(t.Context())
 		rec, err := recorder.Record(r.floor.stream, dir, recorder.Config{Languages: m}, nil)
 		assert.NoError(t, err)
@@ -136,11 +165,12 @@ func contentOf(t *testing.T, m *recording.MP4, err error) []byte {
 	return data
 }
 
-// wordsIn returns the senders' packets in a file, in order.
+// wordsIn returns the packets in a file, in order. Inserted silence has no speaker.
 func wordsIn(data []byte) (words []word) {
-	for _, text := range bytes.Split(data, append(bytes.Clone(stereo.Silence()), '<'))[1:] {
+	_, data, _ = bytes.Cut(data, []byte("mdat"))
+	for _, text := range bytes.Split(data, stereo.Silence())[1:] {
 		var w word
-		_, _ = fmt.Sscanf(string(text[:min(len(text), 20)]), "%s %d>", &w.speaker, &w.sent) // a mismatch shows as a wrong word
+		_, _ = fmt.Sscanf(string(text[:min(len(text), 20)]), "<%s %d>", &w.speaker, &w.sent) // fails for silence
 		w.sent *= time.Millisecond
 		words = append(words, w)
 	}
@@ -158,13 +188,21 @@ func checkSync(t *testing.T, rec *recording.Recording) string {
 		t.Fatalf("the language has %d packets, and the original %d", len(mixed), len(original))
 	}
 	var turns []string
+	var silent int
 	for i, w := range mixed {
+		if w.speaker == "" {
+			silent++
+			continue
+		}
 		if (w.sent - original[i].sent).Abs() > 100*time.Millisecond {
 			t.Fatalf("packet %d is %+v, but the original has %+v", i, w, original[i])
 		}
 		if len(turns) == 0 || turns[len(turns)-1] != w.speaker {
 			turns = append(turns, w.speaker)
 		}
+	}
+	if silent > len(mixed)/100 {
+		t.Errorf("%d of %d packets are silence, which is more than drift needs", silent, len(mixed))
 	}
 	return strings.Join(turns, " ")
 }
@@ -180,9 +218,9 @@ func TestOriginalPlaysWithoutInterpreter(t *testing.T) {
 	if got := checkSync(t, rec); got != "floor booth floor booth floor" {
 		t.Errorf("the turns are %q", got)
 	}
-	languages, err := rec.Languages()
+	all, err := rec.Languages()
 	assert.NoError(t, err)
-	if got := fmt.Sprint(languages); got != "[{lang6672 Cabine [{6s 16s} {26s 34s}]}]" {
+	if got := fmt.Sprint(all); got != "[{lang6672 Cabine [{6s 16s} {26s 34s}]}]" {
 		t.Errorf("the languages are %s", got)
 	}
 	if qualities := rec.Qualities(); len(qualities) > 0 {
@@ -197,10 +235,10 @@ func TestOriginalPlaysWithoutInterpreter(t *testing.T) {
 	}
 	uninterpreted, err := rec.Section(recording.Section{From: segment(9), To: segment(12)})
 	assert.NoError(t, err)
-	languages, err = uninterpreted.Languages()
+	all, err = uninterpreted.Languages()
 	assert.NoError(t, err)
-	if len(languages) > 0 {
-		t.Errorf("a part without an interpreter has %+v", languages)
+	if len(all) > 0 {
+		t.Errorf("a part without an interpreter has %+v", all)
 	}
 }
 
@@ -267,7 +305,7 @@ func TestTrailingInterpreterIsLeftOut(t *testing.T) {
 	}{
 		{name: "the next talk follows", from: 22900 * time.Millisecond, to: 23100 * time.Millisecond},
 		{name: "the talk ends in a break", overrun: 12 * time.Second, from: 34900 * time.Millisecond, to: 35100 * time.Millisecond},
-		{name: "it is turned on afterwards", addedAt: 14 * time.Second, from: 22500 * time.Millisecond, to: 23100 * time.Millisecond},
+		{name: "it is turned on afterwards", addedAt: 14 * time.Second, from: 22900 * time.Millisecond, to: 23500 * time.Millisecond},
 		{name: "a break follows", pause: 12 * time.Second, from: 24900 * time.Millisecond, to: 25100 * time.Millisecond},
 	} {
 		t.Run(c.name, func(t *testing.T) {

@@ -1,191 +1,217 @@
 package mixer
 
 import (
-	"context"
 	"slices"
 	"time"
 
 	"shoal/internal/live"
 	"shoal/internal/media"
-	"shoal/internal/sys/sandbox"
 )
 
 const (
-	// maxArrivals is the number of parts from which a run's timing is measured. That is about 10 s.
-	maxArrivals = 50
-	// maxRuns is the number of a stream's latest runs that are remembered.
-	maxRuns = 8
+	// maxHistory is how much of a run is kept, and for how long after its last media.
+	maxHistory = 90 * time.Second
+
+	// These are the values of clock.patience. Mistaking congestion for a pause leaves a gap in an
+	// interpreter's audio, but skips speech if the parent was late.
+	interpreterPatience = 10 * time.Second
+	parentPatience      = 2 * time.Minute
 )
 
-// source measures when a stream's media arrives on this node.
+// instant is the time of a poll. Timeouts use uptime, which leaves out the node's own pauses.
+type instant struct {
+	wall   time.Time
+	uptime time.Duration
+}
+
+// source keeps a stream's recent audio, so that mixing can wait for longer than the stream's window
+// lasts, and continue if the stream is replaced.
 type source struct {
-	runs       []*run // oldest first
-	stream     *live.Stream
-	window     *live.Window // as of the latest observe
-	advancedAt time.Time    // when new media last arrived
+	isParent bool
+	runs     []*run       // oldest first
+	window   *live.Window // as of the latest observe
 }
 
 // run is the media that shares one Init, and so has one clock.
 type run struct {
-	init   *media.Init
-	window *live.Window  // the latest one that has its segments
-	edge   time.Duration // the media time at which its latest part ends
-	// zeros holds estimates of the wall-clock time at which media time 0 would have arrived. Each is
-	// a recent part's arrival time minus the media time of its end.
-	zeros []time.Time
+	init       *media.Init
+	clock      clock
+	segments   []segment     // in order; numbers may be missing
+	first      uint64        // earlier segments have been forgotten
+	end        time.Duration // the media time at which the latest part ends
+	advancedAt time.Duration // the uptime when end last grew
+	next       *run          // nil for the newest run
 
-	// conversion is set for an interpreter's run that is not Opus.
-	conversion          *conversion
-	conversionStartedAt time.Time
+	isParent bool
+	converter
+}
+
+// segment is a segment without its video.
+type segment struct {
+	*media.Segment
+	arrivedAt time.Duration // the uptime when it last changed
 }
 
 func isSameRun(a, b *media.Init) bool {
 	return a.Live == b.Live && a.Epoch == b.Epoch && a.Index == b.Index
 }
 
-func (r *run) isTimed() bool { return len(r.zeros) > 0 }
-
-// zero returns when media time 0 would have arrived. Networks and polls only add delay, so the
-// earliest estimate is the best. Forgetting old ones follows the drift of the source's clock.
-func (r *run) zero() time.Time { return slices.MinFunc(r.zeros, time.Time.Compare) }
-
-// observe notes what has arrived since the last call. The stream may be nil, or another one than before.
-func (s *source) observe(stream *live.Stream, now time.Time) {
-	if stream != s.stream {
-		s.stream, s.window = stream, nil
-	}
-	if stream == nil {
-		return
-	}
-	previous, w := s.window, stream.Window(media.Main)
-	if w == nil || w == previous {
+// observe stores what has arrived since the last call. The window may be nil.
+func (s *source) observe(w *live.Window, now instant) {
+	if w == nil || w == s.window {
 		return
 	}
 	s.window = w
-	last := w.Last()
-	if previous != nil {
-		// A new run may have begun. The previous run's last part is then only in the new window, so
-		// give it that window, provided that its last segment is still there.
-		if r := s.runOf(previous.Last().Init); r != nil && w.Segment(previous.Last().Number) != nil {
-			r.window = w
-		}
+	for _, received := range w.Retained() {
+		s.runOf(received.Init).store(received, now)
 	}
-	r := s.runOf(last.Init)
-	if r == nil {
-		r = &run{init: last.Init}
-		if len(s.runs) == maxRuns {
-			s.runs[0].stop()
-			s.runs = s.runs[1:]
-		}
-		s.runs = append(s.runs, r)
-	}
-	edge := last.Start + last.Duration
-	// The first window of a stream may be arbitrarily old, so it shows no arrival.
-	if previous != nil && edge > r.edge {
-		excess := max(0, len(r.zeros)+1-maxArrivals)
-		r.zeros = append(r.zeros[excess:], now.Add(-edge))
-		s.advancedAt = now
-	}
-	r.window, r.edge = w, edge
-}
-
-// convert runs ffmpeg for as long as an interpreter sends a codec other than Opus. If ffmpeg fails,
-// that interpreter is not recorded, which the health check reports.
-func (s *source) convert(ctx context.Context, box *sandbox.Sandbox, now time.Time) {
-	for i, r := range s.runs {
-		audio := r.init.Track(media.Audio)
-		if audio == nil || isOpus(audio) || !r.isTimed() {
-			continue
-		}
-		// The run is over if no media has arrived for stallTimeout.
-		lastArrival := r.zero().Add(r.edge)
-		isOver := now.Sub(lastArrival) > stallTimeout
-		if isOver {
-			r.stop()
-			continue
-		}
-		// Start ffmpeg only for the newest run, and at most once per stallTimeout.
-		isStopped := r.conversion == nil || r.conversion.hasExited()
-		if isStopped && i == len(s.runs)-1 && now.Sub(r.conversionStartedAt) > stallTimeout {
-			r.conversionStartedAt = now
-			r.conversion, _ = startConversion(ctx, box, r.window.Last())
-		}
-		if r.conversion != nil {
-			r.conversion.feed(r.window)
-		}
-	}
-}
-
-func (r *run) stop() {
-	if r.conversion != nil {
-		r.conversion.stop()
-	}
-}
-
-func (s *source) stop() {
 	for _, r := range s.runs {
-		r.stop()
+		if n := len(r.segments); n > 0 && endOf(r.segments[n-1].Segment) > r.end {
+			r.end, r.advancedAt = endOf(r.segments[n-1].Segment), now.uptime
+			r.clock.observe(r.end, now.wall)
+		}
 	}
 }
 
-// opusEnd returns the media time up to which the run is available as Opus.
-func (r *run) opusEnd() time.Duration {
-	if r.conversion != nil {
-		return r.conversion.convertedEnd()
-	}
-	return r.edge
-}
+func endOf(s *media.Segment) time.Duration { return s.Start + s.Duration }
 
-// framesBetween returns the Opus packets that start between two of the run's media times.
-func (r *run) framesBetween(from, to time.Duration) frames {
-	if r.conversion != nil {
-		return r.conversion.framesBetween(from, to)
-	}
-	return opusFrames(r.window, r.init, from, to)
-}
-
+// runOf returns the run of an Init, which it adds if necessary.
 func (s *source) runOf(init *media.Init) *run {
-	for _, r := range s.runs {
+	for _, r := range slices.Backward(s.runs) {
 		if isSameRun(r.init, init) {
 			return r
 		}
 	}
-	return nil
+	r := &run{init: init, isParent: s.isParent, clock: clock{patience: interpreterPatience}}
+	if s.isParent {
+		r.clock.patience = parentPatience
+	}
+	if newest := s.newest(); newest != nil {
+		newest.next = r
+	}
+	s.runs = append(s.runs, r)
+	return r
 }
 
-// isAwaited reports whether mixing should wait for more of this source's media. end is the wall-clock
-// time up to which the media is needed.
-func (s *source) isAwaited(end, now time.Time) bool {
-	if n := len(s.runs); n > 0 && s.runs[n-1].isTimed() {
-		newest := s.runs[n-1]
-		availableUntil := newest.zero().Add(newest.opusEnd())
-		if availableUntil.After(end.Add(2 * maxDrift)) {
-			return false // the media is here, with a margin for drift
-		}
+func (s *source) newest() *run {
+	if len(s.runs) == 0 {
+		return nil
 	}
-	wait := minWait
-	if now.Sub(s.advancedAt) < maxWait {
-		wait = maxWait // an interpreter has been sending lately
-	}
-	return now.Sub(end) < wait
+	return s.runs[len(s.runs)-1]
 }
 
-// framesBetween returns the Opus packets that were due to arrive between zero+from and zero+to.
-// Their start times also count from zero.
-func (s *source) framesBetween(zero time.Time, from, to time.Duration) (all frames) {
-	for _, r := range s.runs {
-		if !r.isTimed() {
-			continue
+// store adds a segment, or replaces an earlier version that has less media.
+func (r *run) store(s *media.Segment, now instant) {
+	if s.Number < r.first {
+		return
+	}
+	i, isKnown := r.search(s.Number)
+	if !isKnown {
+		r.segments = slices.Insert(r.segments, i, segment{})
+	} else if old := r.segments[i]; old.Complete && !old.Absent() {
+		return
+	}
+	r.segments[i] = segment{Segment: audioOf(s), arrivedAt: now.uptime}
+}
+
+func (r *run) search(number uint64) (i int, isKnown bool) {
+	i = slices.IndexFunc(r.segments, func(s segment) bool { return s.Number >= number })
+	if i < 0 {
+		return len(r.segments), false
+	}
+	return i, r.segments[i].Number == number
+}
+
+// audioOf returns a copy of a segment with only its audio chunks.
+func audioOf(s *media.Segment) *media.Segment {
+	audio, copied := s.Init.Track(media.Audio), *s
+	copied.Parts = make([]*media.Part, len(s.Parts))
+	for i, p := range s.Parts {
+		part := *p
+		if !p.Absent() {
+			part.Chunks = []*media.Chunk{} // nil would make the part absent
 		}
-		shift := r.zero().Sub(zero)
-		for _, f := range r.framesBetween(from-shift, to-shift) {
-			f.start += shift
-			// Where two runs overlap, the later one wins, because the earlier one ends with padding.
-			for len(all) > 0 && all[len(all)-1].start >= f.start {
-				all = all[:len(all)-1]
+		for _, c := range p.Chunks {
+			if audio != nil && c.Track == audio.ID {
+				part.Chunks = append(part.Chunks, c)
 			}
-			all = append(all, f)
+		}
+		copied.Parts[i] = &part
+	}
+	return &copied
+}
+
+// forget drops the run's oldest segments, for as long as they are complete and isUnneeded.
+func (r *run) forget(isUnneeded func(*media.Segment) bool) {
+	for len(r.segments) > 0 && r.isFinal(r.segments[0].Segment) && isUnneeded(r.segments[0].Segment) {
+		r.first = r.segments[0].Number + 1
+		r.segments = slices.Delete(r.segments, 0, 1)
+	}
+}
+
+// isFinal reports whether a segment will get no further parts.
+func (r *run) isFinal(s *media.Segment) bool { return s.Complete || r.next != nil || endOf(s) < r.end }
+
+// maintain feeds and stops the conversions, and bounds the memory.
+func (s *source) maintain(now instant) {
+	for _, r := range s.runs {
+		isExpired := now.uptime-r.advancedAt > maxHistory
+		r.forget(func(old *media.Segment) bool { return isExpired || endOf(old) < r.end-maxHistory })
+		r.maintainConversion(now)
+	}
+	// A run stays for as long as the window has it, because it would otherwise return as a new one.
+	for len(s.runs) > 1 && len(s.runs[0].segments) == 0 && !s.isInWindow(s.runs[0]) {
+		s.runs[0].stopConversion()
+		s.runs = s.runs[1:]
+	}
+}
+
+func (s *source) isInWindow(r *run) bool {
+	return slices.ContainsFunc(s.window.Retained(), func(retained *media.Segment) bool { return isSameRun(retained.Init, r.init) })
+}
+
+func (s *source) stop() {
+	for _, r := range s.runs {
+		r.stopConversion()
+	}
+}
+
+// placement returns the clock that places a run, or false if that is not known yet.
+//
+// A run that was over before its own clock could settle is placed before the next run, at the distance
+// of their dates.
+func (r *run) placement() (*clock, bool) {
+	if r.clock.isSettled() {
+		return &r.clock, true
+	}
+	if r.next == nil {
+		return nil, false
+	}
+	next, ok := r.next.placement()
+	if !ok {
+		return nil, false
+	}
+	pause := r.next.init.Date.Sub(r.init.Date) - (r.end - r.init.Start)
+	if pause < -time.Second && r.next.init.Epoch != r.init.Epoch {
+		return nil, false // the dates are from nodes whose clocks differ
+	}
+	return &clock{zero: next.timeOf(r.next.init.Start).Add(-max(pause, 0) - r.end)}, true
+}
+
+// lookahead returns how much media must follow a time before the packets around it are available.
+func (r *run) lookahead() time.Duration {
+	if isOpus(r.init.Track(media.Audio)) {
+		return margin
+	}
+	return margin + maxHeldBack
+}
+
+// precedes reports whether r is older than another run, which may be nil.
+func (r *run) precedes(other *run) bool {
+	for later := r.next; later != nil; later = later.next {
+		if later == other {
+			return true
 		}
 	}
-	return all
+	return false
 }

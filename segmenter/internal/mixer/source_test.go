@@ -1,7 +1,7 @@
 package mixer
 
 import (
-	"fmt"
+	"errors"
 	"log/slog"
 	"slices"
 	"testing"
@@ -16,7 +16,7 @@ import (
 	"shoal/segmenter/cmaf"
 )
 
-// An interpreter who sends AAC stays connected through a talk that must not be recorded.
+// AAC continues through a talk that must not be recorded. Only the room's is left out by its flags.
 func TestConversionOutlastsUnrecordedTalk(t *testing.T) {
 	const segments, unrecorded, frames, ticks = 5, 2, 90, 1024
 	testenv.Program(t, "ffmpeg", "-c:a", "libopus")
@@ -34,10 +34,11 @@ func TestConversionOutlastsUnrecordedTalk(t *testing.T) {
 	assert.NoError(t, stream.Begin(init))
 
 	box := sandbox.New(slog.New(slog.DiscardHandler))
-	var interpreter source
+	interpreter, room := source{}, source{isParent: true}
 	defer interpreter.stop()
+	defer room.stop()
 	samples := slices.Repeat([]cmaf.Sample{{Duration: ticks, Sync: true, Payload: aac.Silence()}}, frames)
-	now := time.Now()
+	now := instant{wall: time.Now()}
 	for n := range uint64(segments) {
 		c := &media.Chunk{
 			Live: init.Live, Epoch: init.Epoch, Seq: n, Track: track.ID, DTS: int64(n) * frames * ticks, Duration: frames * ticks,
@@ -45,15 +46,25 @@ func TestConversionOutlastsUnrecordedTalk(t *testing.T) {
 		}
 		c.Data = cmaf.Chunk(nil, uint32(n), c.Track, c.DTS, samples)
 		assert.NoError(t, stream.Append(c))
-		now = now.Add(segmentDuration)
-		interpreter.observe(stream, now)
-		interpreter.convert(t.Context(), box, now)
 	}
+	interpreter.observe(stream.Window(media.Main), now)
+	room.observe(stream.Window(media.Main), now)
 	eventually := assert.Poller{Timeout: time.Minute, Interval: 20 * time.Millisecond}
-	eventually.NoError(t, "the audio after the talk is converted", func() error {
-		if end := interpreter.runs[0].opusEnd(); end < segments*segmentDuration-maxHeldBack {
-			return fmt.Errorf("it ends at %v", end)
+	for n := range segments - 1 {
+		for _, s := range []*source{&interpreter, &room} {
+			start := time.Duration(n) * segmentDuration
+			eventually.NoError(t, "the segment is converted", func() error {
+				packets, isReady, err := s.runs[0].opus(t.Context(), box, start-margin, start+segmentDuration, now)
+				assert.NoError(t, err)
+				if !isReady {
+					return errors.New("ffmpeg is not ready")
+				}
+				hasMiddle := slices.ContainsFunc(packets, func(f frame) bool { return (f.start - start - segmentDuration/2).Abs() < frameDuration })
+				if want := !s.isParent || n != unrecorded; hasMiddle != want {
+					t.Errorf("with isParent = %t, segment %d has audio: %t", s.isParent, n, hasMiddle)
+				}
+				return nil
+			})
 		}
-		return nil
-	})
+	}
 }

@@ -1,6 +1,7 @@
 package mixer
 
 import (
+	"cmp"
 	"slices"
 	"time"
 
@@ -15,15 +16,17 @@ var (
 	opusTrack = media.Track{ID: 1, Codec: stereo, Timescale: opusRate, Channels: 2}
 	// initSegment is the same for every run, so a track never changes its codec.
 	initSegment, _ = cmaf.Init([]media.Track{opusTrack}) // Opus can always be described
+	silence        = frame{ticks: stereo.FrameTicks(opusRate), data: stereo.Silence()}
 )
 
-// track builds the segments of one language. They follow the segments of the parent, the stream
-// that the interpreter translates. A run is the parent's media between two discontinuities.
+// track builds the segments of one language. Each track advances by itself, so that waiting for one
+// interpreter does not delay the others.
 type track struct {
 	id          media.RenditionID
 	language    Language
 	since       time.Time // audio that arrived earlier was not to be recorded
 	interpreter source
+	mixed       *media.Segment // the parent's latest segment that the track has passed, or nil
 
 	init *media.Init // the language's own Init, as used by the previous segment
 	position
@@ -46,25 +49,30 @@ func (t *track) positionAt(s *media.Segment) position {
 	if t.parent != nil && isSameRun(t.parent, s.Init) && t.number == s.Number && hasNoJump {
 		return t.position
 	}
-	return position{parent: s.Init, dts: max(0, s.Start.Microseconds()*opusRate/1e6)}
+	return position{
+		parent:            s.Init,
+		dts:               max(0, s.Start.Microseconds()*opusRate/1e6),
+		interpreterCursor: cursor{last: t.interpreterCursor.last},
+	}
 }
 
 // fill chooses the packets up to the end of a segment, and counts those of the interpreter. For
 // each moment, it prefers the interpreter, then the original audio, and then silence.
 func (p *position) fill(s *media.Segment, interpreter, original frames) (samples []cmaf.Sample, interpreted int) {
-	silence := frame{ticks: stereo.FrameTicks(opusRate), data: stereo.Silence()}
 	p.number = s.Number + 1
+	interpreter, original = p.interpreterCursor.unplayed(interpreter), p.originalCursor.unplayed(original)
 	for {
 		at := media.TicksToDuration(p.dts, opusRate)
 		// Stop if more than half of the next packet would lie beyond the segment.
 		if at+frameDuration/2 > s.Start+s.Duration {
 			return samples, interpreted
 		}
-		f := p.interpreterCursor.take(interpreter, at)
+		f := p.interpreterCursor.take(&interpreter, at)
 		if f != nil {
 			interpreted++
+			p.originalCursor.isPlaying = false
 		} else {
-			f = p.originalCursor.take(original, at)
+			f = p.originalCursor.take(&original, at)
 		}
 		if f == nil {
 			f = &silence
@@ -74,11 +82,12 @@ func (p *position) fill(s *media.Segment, interpreter, original frames) (samples
 	}
 }
 
-// interpreterFrames returns the interpreter's packets around a segment, on the parent's clock. zero
-// is when the parent's media time 0 would have arrived. Withheld packets are left out.
-func (t *track) interpreterFrames(s *media.Segment, zero time.Time, withheld withheldPeriod) frames {
-	all := t.interpreter.framesBetween(zero, max(s.Start-margin, t.since.Sub(zero)), s.Start+s.Duration+margin)
-	return slices.DeleteFunc(all, func(f frame) bool { return withheld.contains(zero.Add(f.start)) })
+// hasPassed reports whether the track is done with one of the parent's segments.
+func (t *track) hasPassed(s *media.Segment) bool {
+	if t.mixed == nil {
+		return false
+	}
+	return cmp.Or(s.Init.Epoch.Compare(t.mixed.Init.Epoch), cmp.Compare(s.Number, t.mixed.Number)) <= 0
 }
 
 // lacksInterpreter reports whether any part of a segment needs the original audio.

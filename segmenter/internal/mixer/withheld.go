@@ -1,22 +1,33 @@
 package mixer
 
-import "time"
+import (
+	"slices"
+	"time"
+)
 
-// interpreterLag is how far an interpreter may trail the speaker. For that long after an unrecorded
-// talk, they may still be translating it, so the original audio takes their place.
-const interpreterLag = 10 * time.Second
+type period struct{ from, until time.Time }
 
-// withheldPeriod is when the interpreters' audio may belong to the latest unrecorded talk. The zero
-// value is empty.
-type withheldPeriod struct{ from, until time.Time }
+func (p period) contains(t time.Time) bool { return !t.Before(p.from) && t.Before(p.until) }
 
-// extend notes that an unrecorded talk was running at the given time.
-func (p *withheldPeriod) extend(at time.Time) {
-	// An earlier talk's period is kept for as long as a segment in it may be waiting to be mixed.
-	if at.Sub(p.until) > stallTimeout+maxWait {
-		p.from = at
+// periods lists when the interpreters' audio may belong to an unrecorded talk.
+type periods []period
+
+// add merges p with a period that it overlaps, and drops those that no audio in memory can be from.
+func (all *periods) add(p period) {
+	*all = slices.DeleteFunc(*all, func(old period) bool { return p.from.Sub(old.until) > 2*maxHistory })
+	for i, old := range *all {
+		if p.from.After(old.until) || old.from.After(p.until) {
+			continue
+		}
+		(*all)[i].from = earlier(old.from, p.from)
+		if p.until.After(old.until) {
+			(*all)[i].until = p.until
+		}
+		return
 	}
-	p.until = at.Add(interpreterLag)
+	*all = append(*all, p)
 }
 
-func (p *withheldPeriod) contains(t time.Time) bool { return !t.Before(p.from) && t.Before(p.until) }
+func (all *periods) contains(t time.Time) bool {
+	return slices.ContainsFunc(*all, func(p period) bool { return p.contains(t) })
+}
