@@ -9,6 +9,7 @@ import (
 	"os"
 	"os/exec"
 	"path/filepath"
+	"regexp"
 	"slices"
 	"strings"
 	"testing"
@@ -44,7 +45,7 @@ func checkContinuous(t *testing.T, file string) time.Duration {
 	return time.Duration(last[encoder.Video]) * time.Millisecond
 }
 
-// decodeScenes decodes a file, and lists its runs of light frames and of dark frames with text.
+// decodeScenes decodes a file, and lists its runs of light frames, black ones and dark ones with text.
 func decodeScenes(t *testing.T, file string) string {
 	t.Helper()
 	cmd := exec.CommandContext(longContext(t), "ffmpeg", "-v", "error", "-i", file, "-vn", "-f", "null", "-",
@@ -60,6 +61,8 @@ func decodeScenes(t *testing.T, file string) string {
 		switch {
 		case slices.Min(frame) > 128:
 			scenes = append(scenes, "video")
+		case slices.Max(frame) < 24:
+			scenes = append(scenes, "black")
 		case frame[0] < 64 && slices.Max(frame) > 128:
 			scenes = append(scenes, "message")
 		default:
@@ -133,7 +136,12 @@ func TestRestreamBreak(t *testing.T) {
 				if data, err := os.ReadFile(file); err == nil && *keep != "" {
 					saveArtifact(t, fmt.Sprintf("break-%s-%d.flv", name, i), data)
 				}
-				if got, want := decodeScenes(t, file), "video message video"; got != want {
+				// Black lasts until the message is ready. The late target gets earlier video only from a new stream's backlog.
+				want := `^video (black )?message video$`
+				if i == len(files) {
+					want = `^(video )?(black )?message video$`
+				}
+				if got := decodeScenes(t, file); !regexp.MustCompile(want).MatchString(got) {
 					t.Errorf("%s shows %q, want %q", file, got, want)
 				}
 			}

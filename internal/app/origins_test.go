@@ -236,12 +236,17 @@ func TestLateRefusalWithdrawsFrames(t *testing.T) {
 	room.stopEncoder()
 	eventually.True(t, "a filler", func() bool { return playsOnRelay() && len(s.fillers(room.uuid)) > 0 })
 	filler := s.fillers(room.uuid)[0]
-	servesFiller := func(site originSite) bool { return bytes.Contains(site.fetchAsGuest(filler), []byte(frameMark)) }
-	if !servesFiller(s) {
-		t.Fatal("the filler does not repeat a frame")
+	for name, site := range map[string]originSite{"the node": s, "the relay": relay} {
+		var data []byte
+		beforeBroadcastEnds := assert.Poller{Timeout: 30 * time.Second}
+		beforeBroadcastEnds.True(t, "the filler of "+name, func() bool {
+			data = site.fetchAsGuest(filler)
+			return bytes.Contains(data, []byte("mdat"))
+		})
+		if bytes.Contains(data, []byte(frameMark)) {
+			t.Errorf("the filler of %s repeats a frame", name)
+		}
 	}
-	beforeBroadcastEnds := assert.Poller{Timeout: 30 * time.Second}
-	beforeBroadcastEnds.True(t, "the relay's filler", func() bool { return servesFiller(relay) })
 
 	assert.NoError(t, s.refuseTalk(room))
 	if s.servesPreview(room) {
@@ -250,10 +255,6 @@ func TestLateRefusalWithdrawsFrames(t *testing.T) {
 	if bytes.Equal(s.fetchAsGuest(anyVersion), thumbnail) {
 		t.Error("guests still get the thumbnail")
 	}
-	if servesFiller(s) {
-		t.Error("guests still get the filler")
-	}
-	beforeBroadcastEnds.True(t, "the relay to withhold the filler", func() bool { return playsOnRelay() && !servesFiller(relay) })
 	eventually.True(t, "the thumbnail's removal", func() bool { return !s.hasThumbnail(room.uuid) })
 }
 

@@ -11,7 +11,7 @@ import (
 )
 
 // A break is a period in which a broadcast has no encoder. During a break, some playlists keep
-// growing with "fillers": generated segments that show a still frame and play silence. Each filler
+// growing with "fillers": generated segments that show black and play silence. Each filler
 // takes a media sequence number, so all nodes must agree on how many fillers a break had. This file
 // counts the fillers and inserts them into playlists.
 
@@ -146,8 +146,8 @@ func (s *Stream) FillersOnReconnect() uint64 {
 }
 
 // fillable reports whether fillers can follow the latest segment. An audio track must use a codec
-// with a known silent frame, and a video track must be H.264 with a recent keyframe. A filler would
-// keep showing a frame of the segment, so none follows an unrecorded one.
+// with a known silent frame, and a video track must be H.264 with a recent keyframe. Up to 0.7.0, a
+// filler repeats that keyframe, so none follows an unrecorded segment. All nodes must agree on this.
 func (s *Stream) fillable() bool {
 	retained := s.main.retained
 	if len(retained) == 0 || retained[len(retained)-1].Unrecorded {
@@ -168,8 +168,8 @@ func (s *Stream) fillable() bool {
 	return slices.ContainsFunc(recent, func(segment *media.Segment) bool { return segment.Independent && segment.Init == init })
 }
 
-// hasFillerKeyframe reports whether this node has the keyframe data from which fillers are
-// generated. After a failover, it is possible that no other node has that data.
+// hasFillerKeyframe reports whether this node has the latest keyframe and the segments after
+// it, from which fillers are generated. After a failover, it is possible that no other node has that data.
 func (s *Stream) hasFillerKeyframe() bool {
 	for _, segment := range slices.Backward(s.main.retained) {
 		if segment.Absent() || segment.Independent {

@@ -42,7 +42,7 @@ type Init struct {
 	// Reason explains the Init in logs and the studio: "start", "resolution", "clock", ...
 	Reason string
 	// Fillers is the total number of filler segments that the stream's playlists have listed before
-	// this run. A filler is a still frame with silence, which keeps players going while the encoder
+	// this run. A filler is a black frame with silence, which keeps players going while the encoder
 	// is absent.
 	Fillers uint64
 	// CountsFillers reports that fillers may follow the run. It is false for a fallback's video. It

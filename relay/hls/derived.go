@@ -6,8 +6,6 @@ import (
 
 	"shoal/internal/live"
 	"shoal/internal/live/m3u8"
-	"shoal/internal/media"
-	"shoal/relay"
 )
 
 // derivedFile responds with a file that is generated from a segment: an MPEG-TS copy, or a filler
@@ -30,11 +28,6 @@ func (s *Server) derivedFile(ctx context.Context, t *target) Answer {
 	if !hasOriginal || isFiller && !breaks.HasFiller(t.name.Number, t.derived.Filler) {
 		return archiveFallback(notOnNode, t)
 	}
-	// A filler repeats a keyframe from before the break, so none is built from media that must not
-	// be recorded.
-	if isFiller && !s.mayBeRecorded(t.live, w.Segment(t.name.Number)) {
-		return notOnNode.answer(t.kind)
-	}
 	data, err := s.deriver.File(string(t.live), t.derived, find)
 	switch {
 	case errors.Is(err, errNotFetched):
@@ -45,17 +38,6 @@ func (s *Server) derivedFile(ctx context.Context, t *target) Answer {
 		return mediaAnswer(t, &tsFields, bytesBody(data))
 	}
 	return mediaAnswer(t, fieldsFor(w.Segment(t.name.Number).Init, w.Rendition), bytesBody(data))
-}
-
-// mayBeRecorded reports whether a segment is outside every talk that must not be recorded. If a talk
-// is marked as such only after it has begun, its earlier segments lack the Unrecorded flag. The gate's
-// FirstKept covers those: it is the first segment after the last such talk.
-func (s *Server) mayBeRecorded(id media.LiveID, segment *media.Segment) bool {
-	gate, ok := s.gate.(relay.RewindGate)
-	if ok && segment.Number < gate.FirstKept(id) {
-		return false
-	}
-	return !segment.Unrecorded
 }
 
 var errNotFetched = errors.New("failed to fetch the segment from another node")

@@ -30,10 +30,9 @@ const (
 
 // Original is a segment from which files can be derived.
 type Original struct {
-	Init        []byte        // its init segment
-	Independent bool          // it starts with a keyframe
-	End         time.Duration // decode time at which it ends
-	Read        func() ([]byte, error)
+	Init []byte        // its init segment
+	End  time.Duration // decode time at which it ends
+	Read func() ([]byte, error)
 }
 
 // OriginalLookup looks up a complete segment by its name.
@@ -41,7 +40,7 @@ type OriginalLookup func(m3u8.Name) (Original, bool)
 
 // OriginalOf describes a segment of rendition r that is in memory.
 func OriginalOf(r media.RenditionID, s *media.Segment) Original {
-	return Original{s.Init.Data[r], s.Independent, s.Start + s.Duration, func() ([]byte, error) {
+	return Original{s.Init.Data[r], s.Start + s.Duration, func() ([]byte, error) {
 		if s.Absent() {
 			return nil, fs.ErrNotExist
 		}
@@ -142,7 +141,7 @@ func (d *Deriver) derive(scope string, name m3u8.DerivedName, find OriginalLooku
 	if name.Filler == 0 { // not a filler
 		data, err = original.Read()
 	} else {
-		data, err = d.buildFiller(scope, name, tracks, original, find)
+		data, err = d.buildFiller(scope, name, tracks, original)
 	}
 	if err != nil {
 		return data, err
@@ -154,38 +153,16 @@ func (d *Deriver) derive(scope string, name m3u8.DerivedName, find OriginalLooku
 }
 
 // buildFiller returns a filler as fragmented MP4. beforeBreak is the last segment before the break.
-// The filler also needs the most recent keyframe, which may be in an earlier segment.
-func (d *Deriver) buildFiller(
-	scope string,
-	name m3u8.DerivedName,
-	tracks []media.Track,
-	beforeBreak Original,
-	find OriginalLookup,
-) ([]byte, error) {
+func (d *Deriver) buildFiller(scope string, name m3u8.DerivedName, tracks []media.Track, beforeBreak Original) ([]byte, error) {
 	cacheKey := scope + "/" + name.Name.String()
 	if f, ok := d.fillers.Get(cacheKey); ok {
 		return f.Segment(name.Filler, live.FillerDuration)
 	}
-	// Search backwards for a segment that starts with a keyframe, for at most MaxGroupSegments
-	// segments.
-	keySegment, ok := beforeBreak, true
-	for earlier := name.Name; !keySegment.Independent; {
-		earlier.Number--
-		if keySegment, ok = find(earlier); !ok || name.Number-earlier.Number >= live.MaxGroupSegments {
-			return nil, fs.ErrNotExist
-		}
-	}
-	keyData, err := keySegment.Read()
+	data, err := beforeBreak.Read()
 	if err != nil {
 		return nil, err
 	}
-	lastData := keyData // the bytes of beforeBreak, which is keySegment if it starts with a keyframe
-	if !beforeBreak.Independent {
-		if lastData, err = beforeBreak.Read(); err != nil {
-			return nil, err
-		}
-	}
-	f, err := repack.NewFiller(tracks, keyData, lastData, beforeBreak.End)
+	f, err := repack.NewFiller(tracks, data, beforeBreak.End)
 	if err != nil {
 		return nil, err
 	}

@@ -4,7 +4,6 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"image"
 	"io"
 	"strings"
 	"time"
@@ -25,7 +24,7 @@ const (
 
 // cardSpec describes a card: a still that shows a break's message. The zero value means no card.
 type cardSpec struct {
-	message       string // empty for a blank card
+	message       string
 	width, height int
 	frameCount    int // from one keyframe to the next
 }
@@ -57,19 +56,12 @@ func (f *Forwarder) card(ctx context.Context, spec cardSpec) *still {
 	return latest.still
 }
 
-func drawCard(message string) (*image.RGBA, error) {
-	if message == "" {
-		return image.NewRGBA(image.Rect(0, 0, poster.PreviewWidth, poster.PreviewHeight)), nil // black
-	}
-	return poster.Notice(message)
-}
-
 // encodeCard draws the message itself, so ffmpeg never sees the text and needs no font.
 func encodeCard(ctx context.Context, box *sandbox.Sandbox, spec cardSpec) (*still, error) {
 	if spec.width*spec.height > maxCardPixels {
 		return nil, errors.New("the video is larger than 4K")
 	}
-	img, err := drawCard(spec.message)
+	img, err := poster.Notice(spec.message)
 	if err != nil {
 		return nil, err
 	}

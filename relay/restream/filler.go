@@ -15,9 +15,9 @@ import (
 
 // Streaming services end a broadcast that stops sending. While the stream has no media, the muxer
 // therefore fills the gap with silence and a still: one picture, sent as a keyframe followed by
-// frames that repeat it. The still shows either the last real keyframe or a card, which is a
-// picture of the message that the owner has set for a break. A blank card replaces a keyframe that
-// must not be repeated.
+// frames that repeat it. The still shows the last real keyframe, or black if that must not be
+// repeated. A break may have been started to hide that frame, so it shows black or a card, which is
+// a picture of the owner's message.
 
 const (
 	// fillStep is the length of the pieces in which a still and silence are interleaved.
@@ -123,11 +123,31 @@ func (m *muxer) stillFrameCount() int {
 	return int(stillKeyframeInterval.Round(interval) / interval)
 }
 
+// newKeyframeStill returns a still of the last real keyframe, or else a black one. It returns nil if
+// there is no such keyframe and the codec is not H.264.
+func (m *muxer) newKeyframeStill() *still {
+	keyframe := m.keyframe
+	if video, ok := m.video.Codec.(*codec.H264); ok && keyframe == nil {
+		keyframe = video.BlackFrame()
+	}
+	if keyframe == nil {
+		return nil
+	}
+	return newStill(m.video.Codec, keyframe, m.stillFrameCount())
+}
+
+// forgetKeyframe keeps the last real keyframe from being sent again.
+func (m *muxer) forgetKeyframe() {
+	if m.keyframe != nil {
+		m.keyframe, m.keyframeStill = nil, nil
+	}
+}
+
 // writeStill continues the video with the frames that end by the given time. They show s, or the
-// last real keyframe if s is nil. If there is neither, the video has a gap.
+// result of newKeyframeStill if s is nil. If there is neither, the video has a gap.
 func (m *muxer) writeStill(until time.Duration, s *still) (err error) {
-	if m.keyframeStill == nil && m.keyframe != nil {
-		m.keyframeStill = newStill(m.video.Codec, m.keyframe, m.stillFrameCount())
+	if m.keyframeStill == nil && m.video != nil {
+		m.keyframeStill = m.newKeyframeStill()
 	}
 	s = cmp.Or(s, m.keyframeStill)
 	m.videoEnd = max(m.videoEnd, m.start) // no frame may precede the latest restart
@@ -187,20 +207,8 @@ func (f *Forwarder) mayRepeat(ctx context.Context, o origin.Origin) bool {
 // It must be called before anything that can make the muxer send a still.
 func (c *connection) dropWithdrawnKeyframe(ctx context.Context) {
 	if c.mux.keyframe != nil && !c.mayRepeat(ctx, c.mux.keyframeOrigin) {
-		c.mux.keyframe, c.mux.keyframeStill = nil, nil
+		c.mux.forgetKeyframe()
 	}
-}
-
-// repeatableKeyframe is like lastKeyframe, but fails if that frame must not be sent again.
-func (f *Forwarder) repeatableKeyframe(ctx context.Context, s *live.Stream) (live.Item, bool) {
-	item, ok := lastKeyframe(s)
-	if !ok {
-		return live.Item{}, false
-	}
-	if item.Init.Track(media.Video) == nil {
-		return item, true // without video, no still is made from the chunk
-	}
-	return item, f.mayRepeat(ctx, origin.OfStill(s.ID(), item.Init, item.Chunk))
 }
 
 // lastKeyframe returns the newest chunk in memory at which playback can start.

@@ -3,7 +3,6 @@ package restream
 import (
 	"bytes"
 	"context"
-	"log/slog"
 	"slices"
 	"testing"
 	"time"
@@ -18,7 +17,6 @@ import (
 	"shoal/internal/media/codec"
 	"shoal/internal/network/rtmp"
 	"shoal/internal/simulate/encoder"
-	"shoal/internal/sys/sandbox"
 	"shoal/internal/testkit/assert"
 	"shoal/internal/testkit/clips"
 )
@@ -108,9 +106,12 @@ func TestBreakKeepsEncoding(t *testing.T) {
 	f.opts.Break = func(context.Context, media.LiveID) (string, bool) { return "Lunch", true }
 	for _, rate := range []uint32{5, 25, 30, 60} {
 		tags := map[string]uint32{}
-		c := connection{Forwarder: f, job: new(jobs.Job), keepFrame: true}
+		c := connection{Forwarder: f, job: new(jobs.Job), keepsEncoding: true}
 		c.mux.send = func(_ rtmp.Type, _ uint32, body []byte) error {
 			tags[string(body[:2])]++
+			if c.paused && bytes.HasSuffix(body, keyframe) {
+				t.Error("the break repeats the last keyframe")
+			}
 			return nil
 		}
 		init := &media.Init{Tracks: []media.Track{{ID: 1, Codec: video, Timescale: rate}}}
@@ -135,10 +136,7 @@ func TestFallbackFrameIsNotRepeated(t *testing.T) {
 	part := fmp4.Part{Tracks: []*fmp4.PartTrack{{ID: 1, Samples: []*fmp4.Sample{{Payload: keyframe}}}}}
 	assert.NoError(t, part.Marshal(&data))
 	for _, reason := range []string{"start", media.ReasonFallback} {
-		log := slog.New(slog.NewTextHandler(t.Output(), nil))
-		f := New(nil, nil)
-		f.opts = Options{Sandbox: sandbox.New(log), Log: log}
-		c := connection{Forwarder: f, job: new(jobs.Job), openedAt: time.Now()}
+		c := connection{Forwarder: New(nil, nil), job: new(jobs.Job), openedAt: time.Now()}
 		var keyframes, repeats int
 		c.mux.send = func(_ rtmp.Type, _ uint32, body []byte) error {
 			if bytes.HasSuffix(body, keyframe) {
@@ -154,11 +152,6 @@ func TestFallbackFrameIsNotRepeated(t *testing.T) {
 		repeats = 0
 		c.dropWithdrawnKeyframe(t.Context())
 		assert.NoError(t, c.mux.fill(4*time.Second, nil))
-		c.checkBreak(t.Context())
-		if c.nextCard != nil {
-			c.shownCard = <-c.nextCard
-		}
-		assert.NoError(t, c.mux.fill(8*time.Second, c.shownCard.still))
 		isFallback := reason == media.ReasonFallback
 		if (repeats == 0) != isFallback || (keyframes > 0) != isFallback {
 			t.Errorf("after a run with the reason %q, got %d repeated and %d blank keyframes", reason, repeats, keyframes)

@@ -121,7 +121,7 @@ func (f *Forwarder) readyStream(ctx context.Context, id media.LiveID) *live.Stre
 	if p, ok := f.streams.(relay.Preloader); ok {
 		p.Preload(ctx, stream)
 	}
-	_, hasKeyframe := f.repeatableKeyframe(ctx, stream)
+	_, hasKeyframe := lastKeyframe(stream)
 	canShowBreak := hasKeyframe && f.isPaused(ctx, id)
 	if canShowBreak || hasNewMedia(ctx, stream) {
 		return stream

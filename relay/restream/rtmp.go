@@ -48,7 +48,7 @@ func (f *Forwarder) publishRTMP(ctx context.Context, job *jobs.Job, stream *live
 		return err
 	}
 	target := rtmp.Target{Addr: hostPort(u), App: strings.TrimPrefix(u.Path, "/"), Key: t.Key}
-	c := &connection{Forwarder: f, job: job, keepFrame: t.KeepFrame, privacy: t.Privacy, delivery: &delivery{job: job}}
+	c := &connection{Forwarder: f, job: job, keepsEncoding: t.KeepFrame, privacy: t.Privacy, delivery: &delivery{job: job}}
 	c.watch(stream)
 	defer func() { c.viewer.Close() }()
 	allowPrivate := t.Admin // only an administrator's target may have a private address
@@ -93,7 +93,7 @@ type connection struct {
 	skipCount   int // the viewer's skip count at the last check
 	lastSkipAt  time.Time
 
-	keepFrame      bool // show the last keyframe instead of the break's message
+	keepsEncoding  bool // show black instead of the break's message
 	paused         bool // the stream is on a break
 	breakCheckedAt time.Time
 	shownCard      encodedCard
@@ -120,7 +120,9 @@ func (c *connection) run(ctx context.Context) error {
 			return err
 		}
 		if !ok && c.init == nil && c.paused { // the connection was opened during a break
-			item, ok = c.repeatableKeyframe(ctx, c.stream)
+			if err := c.beginInBreak(); err != nil {
+				return c.preferServerError(err)
+			}
 		}
 		if ok {
 			if c.init != nil && item.Restart && !sameCodecs(c.init, item.Init) {
@@ -210,6 +212,17 @@ func (c *connection) write(ctx context.Context, item live.Item) error {
 	return nil
 }
 
+// beginInBreak announces the stream's format, so that fillGap can continue it. It sends no media.
+func (c *connection) beginInBreak() error {
+	item, ok := lastKeyframe(c.stream)
+	if !ok {
+		return nil
+	}
+	c.init, c.lastMediaAt = item.Init, time.Now()
+	c.mux.frameCount, c.mux.frameTime = 1, min(item.Chunk.Length(), maxFrameInterval)
+	return c.mux.writeHeaders(item.Init)
+}
+
 // fillGap sends a still and silence while there is no media, so that the target stays live.
 func (c *connection) fillGap(ctx context.Context) error {
 	c.dropWithdrawnKeyframe(ctx)
@@ -238,31 +251,26 @@ func (c *connection) fillGap(ctx context.Context) error {
 	return c.mux.fill(gap, c.shownCard.still)
 }
 
-// checkBreak starts encoding a card if the break's message has changed, or if there is no keyframe to
-// show. After a break, the card remains until the encoder's next keyframe.
+// checkBreak ends the still of the last keyframe during a break, and starts encoding a card if the
+// break's message has changed. After a break, the card remains until the encoder's next keyframe.
 func (c *connection) checkBreak(ctx context.Context) {
 	var spec cardSpec
 	spec.message, c.paused = c.breakMessage(ctx, c.job.Stream)
 	c.breakCheckedAt = time.Now()
+	if !c.paused {
+		return
+	}
+	c.mux.forgetKeyframe()
 	// Only a target that receives video needs a card. If one is being encoded, wait for it first.
 	if c.mux.video == nil || c.nextCard != nil {
 		return
 	}
-	if !c.paused && c.shownCard.still != nil {
-		return // the break is over, and its card stays until media arrives
-	}
-	if !c.paused || c.keepFrame {
-		spec.message = "" // show the last keyframe, or a blank card if there is none
-	}
-	spec.frameCount = c.mux.stillFrameCount()
-	video, ok := c.mux.video.Codec.(*codec.H264)
-	// Cards are encoded only as H.264. Without a card, the last keyframe is shown.
-	showsKeyframe := spec.message == "" && c.mux.keyframe != nil
-	if !ok || showsKeyframe {
+	video, isH264 := c.mux.video.Codec.(*codec.H264) // cards are encoded only as H.264
+	if !isH264 || spec.message == "" || c.keepsEncoding {
 		c.shownCard = encodedCard{}
 		return
 	}
-	spec.width, spec.height = video.Width(), video.Height()
+	spec.width, spec.height, spec.frameCount = video.Width(), video.Height(), c.mux.stillFrameCount()
 	if spec != c.shownCard.spec {
 		result := make(chan encodedCard, 1)
 		c.nextCard = result

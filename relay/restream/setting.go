@@ -30,7 +30,7 @@ type Target struct {
 	Key    string `json:"key" narrow:"grant,off=paused"` // an RTMP key, which may end with a query, or an Icecast password
 	Paused bool   `json:"paused" narrow:"prefer=true"`
 	Admin  bool   `json:"admin" narrow:"none"` // an administrator entered it, so it may be a private address
-	// KeepFrame shows the last keyframe during a break, instead of a picture of the break's message.
+	// KeepFrame shows black during a break, instead of a picture of the break's message.
 	// That picture is encoded separately, so it changes the video's parameters.
 	KeepFrame bool `json:"keepFrame,omitempty" narrow:"prefer=false"`
 	// Privacy, if set, ends the restream as soon as the stream is restricted beyond it.
@@ -71,7 +71,7 @@ type RequestedTarget struct {
 	Key    string `json:"key" rule:"max=1000" doc:"The stream key or the Icecast password. Omit it to keep the key of an existing target whose URL is unchanged."`
 	Paused bool   `json:"paused"`
 
-	KeepFrame bool `json:"keepFrame" doc:"During a break, send the last keyframe instead of the message, so that the encoding does not change."`
+	KeepFrame bool `json:"keepFrame" doc:"During a break, send black instead of the message, so that the encoding does not change."`
 }
 
 // View is a Setting without its keys.

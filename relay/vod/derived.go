@@ -79,6 +79,6 @@ func recordedOriginal(rec *sessionRecording, m recording.Merged) (hls.Original, 
 		_, err := io.ReadFull(io.NewSectionReader(f, 0, m.Size()), data)
 		return data, err
 	}
-	original := hls.Original{Init: init, Independent: m[0].Independent, End: m[0].Start + m[0].Duration, Read: read}
+	original := hls.Original{Init: init, End: m[0].Start + m[0].Duration, Read: read}
 	return original, err == nil
 }

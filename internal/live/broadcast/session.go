@@ -268,13 +268,13 @@ func (o output) Begin(i *media.Init) error {
 	if o.resumed || i.Index > 0 {
 		reuseInit(i, o.stream.Info().Init)
 	}
-	// Filler segments show a still frame during a break. i.Fillers is how many of them precede this run,
+	// Filler segments show black during a break. i.Fillers is how many of them precede this run,
 	// and must not be lower than the number that any node has listed. local has this node's count, and
 	// o.omitted that of all nodes. i.CountsFillers allows fillers after this run.
 	local := o.stream.Position().Omitted
 	canFill := o.actor.lives.SupportsFillers
 	i.Fillers, i.CountsFillers = max(o.omitted.Fillers, local.Fillers), canFill == nil || canFill()
-	// A filler would repeat a frame of the fallback's video, even after that video is withdrawn.
+	// A node with 0.7.0 would repeat a frame of the fallback's video, even after that video is withdrawn.
 	if o.request.Fallback && i.Track(media.Video) != nil {
 		i.CountsFillers = false
 	}

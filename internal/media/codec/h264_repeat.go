@@ -84,13 +84,20 @@ func (r *H264Repeater) readSliceHeader(c *H264, nal []byte) bool {
 }
 
 // supportsRepeats reports whether the SPS allows building a repeat. It excludes the features that
-// writeSliceHeader does not handle, counters wider than the standard's 16 bits, and oversized frames.
+// writeSliceHeader does not handle.
 func (c *H264) supportsRepeats() bool {
-	const maxFrameSize = 36864 // macroblocks at level 5.2; bounds the work of Frame
+	hasUnhandledFeature := len(c.sps) > 1 || c.info.SeparateColourPlaneFlag || c.info.PicOrderCntType == 1
+	return !hasUnhandledFeature && !c.exceedsLimits()
+}
+
+// exceedsLimits reports whether the SPS has wider fields or larger frames than the standard allows.
+// That bounds the work of building a frame.
+func (c *H264) exceedsLimits() bool {
+	const maxFrameSize = 36864 // macroblocks at level 5.2
 	sps := &c.info
-	hasUnhandledFeature := len(c.sps) > 1 || sps.SeparateColourPlaneFlag || sps.PicOrderCntType == 1
 	hasWideCounter := sps.Log2MaxFrameNumMinus4 > 12 || sps.Log2MaxPicOrderCntLsbMinus4 > 12
-	return !hasUnhandledFeature && !hasWideCounter && c.macroblocks() <= maxFrameSize
+	hasWideSamples := sps.BitDepthLumaMinus8 > 6 || sps.BitDepthChromaMinus8 > 6
+	return hasWideCounter || hasWideSamples || c.macroblocks() > maxFrameSize
 }
 
 // Frame returns an immutable access unit that repeats the latest frame. It returns nil if the
@@ -182,47 +189,25 @@ func (r *H264Repeater) writeSliceHeader(w *syntaxWriter, pps ppsFields, isRefere
 	if pps.cabac {
 		w.ue(2) // cabac_init_idc
 	}
-	w.se(51 - pps.qp) // slice_qp_delta; skipRanges assumes QP 51 and cabac_init_idc 2
+	w.se(51 - pps.qp) // slice_qp_delta; writeCABACSkips assumes QP 51 and cabac_init_idc 2
 	if pps.deblocking {
 		w.ue(1) // disable_deblocking_filter_idc
 	}
 }
 
-// CABAC, H.264's arithmetic coder, narrows an interval for each symbol that it encodes. skipRanges
-// gives the amount for a skipped macroblock, by the interval's width (row) and the coder's state.
-//
-// It holds rangeTabLPS (ITU-T H.264, table 9-44) for states 44 to 62. With cabac_init_idc 2 and
-// QP 51, mb_skip_flag starts in state 44 with 1 as its most probable symbol.
-var skipRanges = [4][19]uint32{
-	{14, 14, 13, 12, 12, 11, 11, 10, 10, 9, 9, 8, 8, 7, 7, 7, 6, 6, 6},
-	{18, 17, 16, 15, 14, 14, 13, 12, 12, 11, 11, 10, 9, 9, 9, 8, 8, 7, 7},
-	{21, 20, 19, 18, 17, 16, 15, 15, 14, 13, 12, 12, 11, 11, 10, 10, 9, 9, 8},
-	{24, 23, 22, 21, 20, 19, 18, 17, 16, 15, 14, 14, 13, 12, 12, 11, 11, 10, 9},
-}
-
-// writeCABACSkips encodes a slice of skipped macroblocks (section 9.3.4). Every symbol before the
-// last is the most probable one, so the interval's lower bound stays 0 and only zeros are written.
+// writeCABACSkips encodes a slice of skipped macroblocks.
 func writeCABACSkips(w *syntaxWriter, macroblocks uint32, macroblockPairs bool) {
 	w.align(1)
-	// The arithmetic coder starts with a width of 510. Whenever the width falls below 256, it is
-	// doubled and one bit is written.
-	intervalWidth := uint32(510)
-	narrow := func(by uint32) {
-		if intervalWidth -= by; intervalWidth < 256 {
-			intervalWidth *= 2
-			w.u(1, 0)
-		}
-	}
+	e := newCABACEncoder(w)
+	isSkipped := cabacContext{state: 44, probable: 1} // with cabac_init_idc 2 and QP 51
 	for i := range macroblocks {
-		// Bits 6 and 7 of the width select the row. Each skip advances the state up to the last
-		// column.
-		narrow(skipRanges[intervalWidth>>6&3][min(i, 18)]) // mb_skip_flag = 1
-		hasEndFlag := !macroblockPairs || i%2 == 1         // a pair has one flag, after its second macroblock
+		e.encode(&isSkipped, 1)
+		hasEndFlag := !macroblockPairs || i%2 == 1 // a pair has one flag, after its second macroblock
 		if i < macroblocks-1 && hasEndFlag {
-			narrow(2) // end_of_slice_flag = 0
+			e.proceed() // end_of_slice_flag
 		}
 	}
-	w.u(9, (intervalWidth-2)|1) // end_of_slice_flag = 1, ending in rbsp_stop_one_bit
+	e.terminate()
 }
 
 func (c *H264) macroblocks() uint32 {

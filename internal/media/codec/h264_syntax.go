@@ -70,7 +70,7 @@ func (w *syntaxWriter) align(bit uint32) {
 	}
 }
 
-// ppsFields holds the fields of a PPS that determine the syntax of a P slice.
+// ppsFields holds the fields of a PPS that determine the syntax of an I or P slice.
 type ppsFields struct {
 	cabac, bottomFieldOrder, weighted, deblocking, redundant bool
 	qp                                                       int

@@ -1,7 +1,6 @@
 package repack
 
 import (
-	"bytes"
 	"errors"
 	"fmt"
 	"time"
@@ -17,12 +16,12 @@ import (
 // it would stall if a segment held only a single keyframe.
 const stillFrameDuration = 100 * time.Millisecond
 
-// ErrNoKeyframe means that there is no frame to show during a break.
-var ErrNoKeyframe = errors.New("no keyframe precedes the break")
+var errNoBlackFrame = errors.New("cannot build a black frame in this video format")
 
 // Filler builds the segments that keep players going during a break, when a broadcast has no
-// source. The segments continue a rendition with a still frame and silence, under the same init
-// segment and on the same timeline. A Filler is immutable.
+// source. The segments continue a rendition with black and silence, under the same init segment and
+// on the same timeline. They never repeat the last frame, which may be the reason for the break.
+// A Filler is immutable.
 type Filler struct {
 	start  time.Duration
 	tracks []fillerTrack
@@ -35,42 +34,33 @@ type fillerTrack struct {
 	end              int64  // end time of the real audio, in ticks
 }
 
-// NewFiller returns the filler for a break. keySegment must start with a keyframe, which becomes
-// the still frame; it is ignored if there is no video. lastSegment is the last segment before the
-// break, and end is the time at which it ends.
-func NewFiller(tracks []media.Track, keySegment, lastSegment []byte, end time.Duration) (*Filler, error) {
+// NewFiller returns the filler for a break. lastSegment is the last segment before the break, and
+// end is the time at which it ends. Video must be H.264.
+func NewFiller(tracks []media.Track, lastSegment []byte, end time.Duration) (*Filler, error) {
 	f := &Filler{start: end}
 	for _, track := range tracks {
 		t := fillerTrack{Track: track, end: ticks(end, track.Timescale)}
 		if t.Kind() == media.Audio {
 			t.findAudioEnd(lastSegment)
-		} else if !t.findStill(keySegment) {
-			return nil, ErrNoKeyframe
+		} else if !t.buildStill() {
+			return nil, errNoBlackFrame
 		}
 		f.tracks = append(f.tracks, t)
 	}
 	return f, nil
 }
 
-// findStill stores the track's first frame in a segment as the still frame. It returns false if the
-// segment has no frame of the track.
-func (t *fillerTrack) findStill(segment []byte) bool {
-	for chunk := range media.Chunks(segment) {
-		if chunk.Track != t.ID {
-			continue
-		}
-		for s := range chunk.Samples() {
-			t.keyframe = bytes.Clone(s.Payload) // without keeping the whole segment in memory
-			// Only for H.264 can a small frame be built that shows the keyframe again.
-			if c, ok := t.Codec.(*codec.H264); ok {
-				var r codec.H264Repeater
-				r.Observe(c, t.keyframe)
-				t.repeat = r.Frame()
-			}
-			return true
-		}
+// buildStill builds the black keyframe and its repeat, and reports whether that is possible.
+func (t *fillerTrack) buildStill() bool {
+	c, ok := t.Codec.(*codec.H264)
+	if !ok {
+		return false
 	}
-	return false
+	t.keyframe = c.BlackFrame()
+	var r codec.H264Repeater
+	r.Observe(c, t.keyframe)
+	t.repeat = r.Frame()
+	return t.keyframe != nil
 }
 
 // findAudioEnd moves t.end to the end of the last audio frame, unless that would move it by a

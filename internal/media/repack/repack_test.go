@@ -91,7 +91,7 @@ func TestSilenceContinuesTheAudio(t *testing.T) {
 	c, segment, frames := mp3Segment(t, []byte{0xff, 0xfb, 0x90, 0x00}, 44100)
 	next := int64(44100 + len(frames)*1152)
 	end := media.TicksToDuration(next, 44100) - 60*time.Millisecond // of the video
-	f, err := NewFiller([]media.Track{{ID: 2, Codec: c, Timescale: 44100}}, nil, segment, end)
+	f, err := NewFiller([]media.Track{{ID: 2, Codec: c, Timescale: 44100}}, segment, end)
 	assert.NoError(t, err)
 	for n := uint32(1); n <= 100; n++ {
 		data, err := f.Segment(n, 2*time.Second)
@@ -123,7 +123,7 @@ func TestDecodedSilenceFillsItsTime(t *testing.T) {
 	for encoder, c := range map[string]media.Codec{"aac": aac, "libopus -frame_duration 60": opus, "libmp3lame -q:a 5": mp3} {
 		file := clips.Encode(t, "-f lavfi -i sine=r=48000:d=1 -ac 2 -c:a "+encoder+" -movflags empty_moov+default_base_moof+skip_trailer clip.mp4")
 		segment := file[bytes.Index(file, []byte("moof"))-4:]
-		f, err := NewFiller([]media.Track{{ID: 1, Codec: c, Timescale: rate}}, nil, segment, time.Second)
+		f, err := NewFiller([]media.Track{{ID: 1, Codec: c, Timescale: rate}}, segment, time.Second)
 		assert.NoError(t, err)
 		before, next := decodedSamples(file), f.tracks[0].end
 		for n := uint32(1); n <= fillers; n++ {
@@ -152,7 +152,7 @@ func FuzzSegment(f *testing.F) {
 		if ts := MPEGTS(segment, 48000); len(ts)%packetSize != 0 {
 			t.Errorf("%d bytes are not whole packets", len(ts))
 		}
-		filler, err := NewFiller([]media.Track{{ID: 2, Codec: c, Timescale: 48000}}, nil, segment, 2*time.Second)
+		filler, err := NewFiller([]media.Track{{ID: 2, Codec: c, Timescale: 48000}}, segment, 2*time.Second)
 		if err == nil {
 			_, err = filler.Segment(1, 2*time.Second)
 		}
