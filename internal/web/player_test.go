@@ -146,6 +146,23 @@ func TestPlayerLifecycle(t *testing.T) {
 		p.Wait(waitTimeout, playing)
 		awaitPlayback(t, p, 1)
 	})
+	t.Run("a break hides the last frame", func(t *testing.T) {
+		hidden := `getComputedStyle(` + video + `).opacity === '0'`
+		for _, action := range []string{"play", "pause"} {
+			p.Do(`void ` + video + `.` + action + `()`)
+			owner.put(roomRoute(live, "break"), object{"message": "One moment"})
+			p.Wait(waitTimeout, hidden+" && "+visible(".status")+" && "+contains(".status", "One moment"))
+			owner.call(http.MethodDelete, roomRoute(live, "break"), nil)
+			p.Wait(waitTimeout, `!(`+contains(".status", "One moment")+`)`)
+			if action == "pause" {
+				if !browser.Eval[bool](p, hidden) {
+					t.Error("a paused player shows the frame again after the break")
+				}
+				p.Click(".begin")
+			}
+			p.Wait(waitTimeout, playing+` && !(`+hidden+`)`)
+		}
+	})
 	t.Run("the browser reports an end too early", func(t *testing.T) {
 		p.Wait(waitTimeout, video+`.duration === Infinity`)
 		// WebKit does this when its buffer runs dry.

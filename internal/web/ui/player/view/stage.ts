@@ -6,6 +6,7 @@ import { hush, label, say, time } from "../../i18n.ts";
 import { sharingQuestion } from "../../mesh/question.ts";
 import { sharingSwitch } from "../../mesh/switch.ts";
 import { isOnBreak } from "../../rooms/state.ts";
+import { Concealer } from "./conceal.ts";
 import { Controls } from "./controls.ts";
 import { Panel } from "./panel.ts";
 import type { Player } from "../player.ts";
@@ -29,6 +30,7 @@ export class Stage {
   private readonly audioCard = el("div", { class: "audio-card", "aria-hidden": "true" }, wave());
   private readonly controls: Controls;
   private readonly panel: Panel;
+  private readonly concealer: Concealer;
   private countdown: Promise<void> | undefined;
   private restTimer: ReturnType<typeof setTimeout> | undefined;
 
@@ -38,6 +40,7 @@ export class Stage {
   ) {
     this.root = root;
     this.panel = new Panel(player);
+    this.concealer = new Concealer(player);
     this.controls = new Controls(player, root, this.panel);
     root.classList.add("player");
     root.setAttribute("role", "region");
@@ -64,7 +67,10 @@ export class Stage {
       stop();
       import("../../plugins/host.ts").then((host) => host.runPlugins(player, this.overlay), console.error);
     });
-    for (const type of ["loadeddata", "seeked", "canplay"]) player.video.addEventListener(type, () => this.show());
+    for (const type of ["loadeddata", "seeked", "canplay", "enterpictureinpicture"]) player.video.addEventListener(type, () => this.show());
+    player.video.addEventListener("timeupdate", () => {
+      if (this.concealer.isActive) this.show();
+    });
     this.show();
     this.awake();
   }
@@ -76,14 +82,18 @@ export class Stage {
   private show(): void {
     const { player, root } = this;
     const { video, phase } = player;
-    const status = statusOf(phase, player.live);
+    this.concealer.update();
+    const concealed = this.concealer.isActive;
+    // A paused player never runs out of media, but shows the break too.
+    const showsBreak = concealed && isOnBreak(player.live) && (phase === "playing" || phase === "buffering");
+    const status = statusOf(showsBreak ? "interrupted" : phase, player.live);
     const offered = phase === "offered";
-    const stopped = offered || (video.paused && (phase === "playing" || phase === "connecting" || phase === "buffering"));
+    const stopped = offered || (video.paused && !showsBreak && (phase === "playing" || phase === "connecting" || phase === "buffering"));
     root.dataset["phase"] = phase;
     root.classList.toggle("paused", video.paused);
     root.classList.toggle("pictured", video.readyState >= HTMLMediaElement.HAVE_CURRENT_DATA && !player.audioOnly);
     root.classList.toggle("listening", player.audioOnly && phase === "playing");
-    root.classList.toggle("on-break", phase === "interrupted" && isOnBreak(player.live));
+    root.classList.toggle("concealed", concealed);
     root.classList.toggle("busy", status?.busy ?? false);
 
     const choosing = player.lineSharing.question() === "full"; // the question says that the server is full
@@ -96,7 +106,7 @@ export class Stage {
       this.countdown ??= import("./countdown.ts").then((m) => m.showCountdown(player, this.statusBox)).catch(() => undefined);
     } else if (spoken) {
       say(this.status, status.title);
-      const message = phase === "interrupted" && player.live?.breakMessage;
+      const message = (showsBreak || phase === "interrupted") && player.live?.breakMessage;
       if (message) say(this.more, "player.break.message", { message });
       else if (status.more) say(this.more, status.more);
       else hush(this.more);
