@@ -2,11 +2,22 @@ package app
 
 import (
 	"net/http"
+	"os"
 	"slices"
 	"time"
 
 	"shoal/internal/admin/hallcheck"
+	"shoal/internal/network/nodes"
 )
+
+func (n *streams) openHallBudget() *hallcheck.BudgetFile {
+	return hallcheck.OpenBudget(hallcheck.BudgetOptions{
+		Dir:      n.cfg.Data,
+		Networks: func() []hallcheck.Network { return hallcheck.ReadNetworks(os.DirFS("/"), nodes.ReadSubnets()) },
+		Clock:    n.calendarClock.Read,
+		Log:      n.log,
+	})
+}
 
 // attachHallCheck adds the check of how many phones the hall can carry.
 func (n *streams) attachHallCheck() *hallcheck.Service {

@@ -205,7 +205,7 @@ func (n *streams) buildAdmission() {
 	counting := audience.DefaultConfig()
 	counting.Line = n.line.Meter
 	n.audience = audience.New(counting, n.metrics)
-	n.hallBudget = hallcheck.OpenBudget(n.cfg.Data, n.log)
+	n.hallBudget = n.openHallBudget()
 	n.capacity = capacity.New(capacity.Options{
 		Memory: n.cfg.Limits.MemoryBytes(), Uplink: capacity.UplinkBudget(n.cfg.Limits.Uplink, n.siteConfig),
 		Line: n.line.Sample,

@@ -2,6 +2,7 @@ package hallcheck
 
 import (
 	"cmp"
+	"net"
 	"net/http"
 	"time"
 
@@ -80,16 +81,17 @@ func (s *Service) Operations() []api.Operation {
 			ID: "getHallBudget", Method: "GET", Path: "/hall-check/budget", Access: api.User,
 			Summary: "Get the limit on this node's local viewers.",
 		}, func(*api.Call, *api.None, *api.None) (budgetReply, error) {
-			return budgetReply{Value: s.o.Budget.budget.Load()}, nil
+			return budgetReply{Value: s.o.Budget.active.Load()}, nil
 		}),
 		api.Handle(api.Operation{
 			ID: "setHallBudget", Method: "PUT", Path: "/hall-check/budget", Access: api.Admin,
-			Summary: "Limit this node's local viewers to a number of phones, and to their traffic.",
-		}, func(_ *api.Call, _ *api.None, budget *Budget) (api.None, error) {
-			return api.None{}, s.o.Budget.set(budget)
+			Summary: "Limit this node's local viewers to a number of phones, and to their traffic, while it is in this hall.",
+		}, func(c *api.Call, _ *api.None, budget *Budget) (api.None, error) {
+			local, _ := c.Context().Value(http.LocalAddrContextKey).(*net.TCPAddr) // nil gives the zero address
+			return api.None{}, s.o.Budget.set(*budget, local.AddrPort().Addr().Unmap())
 		}),
 		command("deleteHallBudget", "DELETE", "/hall-check/budget", "Remove the limit on local viewers.", func(*api.Call) error {
-			return s.o.Budget.set(nil)
+			return s.o.Budget.Remove()
 		}),
 	}
 }

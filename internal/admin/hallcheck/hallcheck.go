@@ -79,8 +79,11 @@ func New(o Options) *Service {
 	return &Service{o: o, timing: defaultTiming, requests: make(chan *check, 1)}
 }
 
-// Run performs the requested measurements until ctx ends.
+// Run performs the requested measurements and keeps the budget current, until ctx ends.
 func (s *Service) Run(ctx context.Context) error {
+	var watcher sync.WaitGroup
+	defer watcher.Wait()
+	watcher.Go(func() { s.o.Budget.watch(ctx, s.isOnAir) })
 	defer s.close()
 	for {
 		select {

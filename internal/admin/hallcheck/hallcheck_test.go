@@ -39,7 +39,9 @@ type hall struct {
 // newHall returns a hall whose measurements last until something stops them.
 func newHall(t *testing.T) *hall {
 	h := &hall{t: t}
-	h.Service = New(Options{Broadcasts: h.broadcasts, IsOutside: func(netip.Addr) bool { return h.outside.Load() }, Log: discard})
+	h.Service = New(Options{
+		Broadcasts: h.broadcasts, IsOutside: func(netip.Addr) bool { return h.outside.Load() }, Budget: newBoard(t).boot(), Log: discard,
+	})
 	h.timing.alone = time.Hour
 	server := httptest.NewServer(h)
 	t.Cleanup(server.Close)
@@ -259,19 +261,6 @@ func TestDownloadRate(t *testing.T) {
 				t.Errorf("%v: got %d, %v; want %d", speeds, got, err, want)
 			}
 		})
-	}
-}
-
-func TestBudgetOutlastsRestart(t *testing.T) {
-	dir := t.TempDir()
-	for _, tt := range []struct {
-		budget *Budget
-		want   int64
-	}{{&Budget{Phones: 40, BitRate: 1e6}, 40e6}, {nil, 0}} {
-		assert.NoError(t, OpenBudget(dir, discard).set(tt.budget))
-		if got := OpenBudget(dir, discard).BitRate(); got != tt.want {
-			t.Errorf("got %d bit/s, want %d", got, tt.want)
-		}
 	}
 }
 
