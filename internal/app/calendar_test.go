@@ -234,6 +234,25 @@ func TestCalendarControls(t *testing.T) {
 	})
 }
 
+func TestUnconfirmedClockShowsStart(t *testing.T) {
+	runRadio(t, func(t *testing.T, r *radio) {
+		r.skipTo(in2027(1, 1, 0, 0))
+		r.noTimeServer.Store(true)
+		r.start()
+		r.login()
+		uuid, _ := r.newStream("Service", true)
+		r.call("PUT", shoalAPI+"/lives/"+uuid+"/calendar", dailyCalendar, nil)
+		const start = "2027-01-01T10:00:00"
+		if got := r.call("GET", shoalAPI+"/lives/"+uuid, "", nil); !strings.Contains(got, start) {
+			t.Errorf("the watch page has no start time: %s", got)
+		}
+		time.Sleep(10 * time.Second)
+		if got := r.call("GET", shoalAPI+"/upcoming", "", nil); !strings.Contains(got, start) {
+			t.Errorf("the home page has no start time: %s", got)
+		}
+	})
+}
+
 func TestCalendarClock(t *testing.T) {
 	runScheduled(t, dailyCalendar, func(s *scheduled) {
 		s.skipTo(in2027(1, 1, 9, 59))

@@ -214,9 +214,10 @@ func (s *Service) finishRemoval(ctx context.Context, id media.LiveID, v *view) e
 }
 
 // announce copies the next starts to the catalog, for lists, calendar files and remote instances.
-// Only the Raft leader does so, and only while its clock is confirmed.
+// Only the Raft leader does so. Its clock need not be confirmed, because the starts are true in any
+// case. A wrong clock only picks other ones, until it is corrected.
 func (s *Service) announce(ctx context.Context, id media.LiveID, v *view) error {
-	if !v.confirmed || !s.opts.Cluster.Leads() {
+	if !clock.Plausible(v.now) || !s.opts.Cluster.Leads() {
 		return nil
 	}
 	starts := v.starts()

@@ -15,6 +15,7 @@ import (
 	"shoal/internal/catalog/streamconfig"
 	"shoal/internal/live/broadcast"
 	"shoal/internal/media"
+	"shoal/internal/sys/clock"
 	"shoal/internal/sys/recurrence"
 )
 
@@ -210,7 +211,8 @@ func (s *Service) Apply(ctx context.Context, uuid string, event *catalog.Event) 
 	}
 	event.Rehearsal = true
 	_, event.Released = v.current()
-	if v.confirmed {
+	// An unconfirmed clock may be wrong about which starts are next, so announced ones come first.
+	if v.confirmed || event.NextStart(v.now).IsZero() && clock.Plausible(v.now) {
 		event.Schedules = v.starts()
 	}
 	return nil
