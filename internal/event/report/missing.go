@@ -15,6 +15,7 @@ type missingTalk struct {
 	Talk     string    `json:"talk" doc:"Its ID in the program."`
 	Title    string    `json:"title"`
 	Start    time.Time `json:"start" doc:"As planned."`
+	WasAired bool      `json:"wasAired" doc:"It had its own session, so its replay was deleted, joined to another or not saved."`
 }
 
 // listMissing returns the talks that should have a replay by now and have none. It skips the rooms
@@ -41,12 +42,17 @@ func (r Routes) listMissing(
 			if talk.Start.Before(filter.From) || isAfterFilter {
 				continue
 			}
+			aired, err := r.Talks.FirstAired(ctx, room.ID, talk.ID)
+			if err != nil {
+				return nil, err
+			}
 			missing = append(missing, missingTalk{
 				Room:     uuid,
 				RoomName: room.Name,
 				Talk:     talk.ID,
 				Title:    talk.Title,
 				Start:    talk.Start,
+				WasAired: !aired.IsZero(),
 			})
 		}
 	}
