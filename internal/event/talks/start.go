@@ -36,6 +36,17 @@ func (p Position) markSegment(startsUnrecorded, endsUnrecorded bool) uint64 {
 	return p.Next
 }
 
+// segmentAfter is like markSegment for a press that follows another mark. If at most one segment lies
+// between the two, as after a double press, the new talk takes that segment too, so that it does not
+// become a replay of its own.
+func (p Position) segmentAfter(previous Mark, talk Talk) uint64 {
+	isDoublePress := previous.Segment > 0 && p.Next > 0 && p.Next <= previous.Segment+1
+	if isDoublePress && !previous.Unrecorded && !talk.DoNotRecord {
+		return previous.Segment
+	}
+	return p.markSegment(talk.DoNotRecord, previous.Unrecorded)
+}
+
 // Start makes a talk the current one, or finishes the current talk if talk is zero or a break. Repeating
 // the call has no effect, so two crew members who press at once do not skip a talk.
 func (s *Store) Start(ctx context.Context, stream *catalog.Video, talk Talk, at Position) error {
@@ -57,7 +68,7 @@ func (s *Store) addMark(ctx context.Context, stream *catalog.Video, talk Talk, a
 		UUID:        stream.UUID,
 		Talk:        talk,
 		Session:     at.Session,
-		Segment:     at.markSegment(talk.DoNotRecord, current.Unrecorded),
+		Segment:     at.segmentAfter(current, talk),
 		Follows:     current,
 		CutsOffline: at.CutsOffline,
 	}
