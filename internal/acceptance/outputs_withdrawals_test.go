@@ -423,6 +423,9 @@ var startTalk = ownerSends(http.MethodPut, "/shoal/lives/{uuid}/talks/now", `{"t
 
 func startRecordedTalk(s *subject) {
 	s.saveProgram(s.uuid, s.talk(false))
+	if s.phase == duringStream && !s.isScheduled { // before Go live, a press is only practice
+		s.call(http.MethodPost, "/shoal/studio/{uuid}/release", nil, nil)
+	}
 	startTalk(s)
 }
 

@@ -22,6 +22,7 @@ func (n *streams) newPrograms() *program.Routes {
 		Lives:       n.lives,
 		Queue:       n.queue,
 		Clock:       n.calendarClock,
+		Event:       n.offline.Event,
 		Forward:     n.forwardToIngestNode,
 		ClusterTime: n.cluster.Now,
 	})

@@ -89,10 +89,10 @@ func TestTalkPrompts(t *testing.T) {
 	studio.Wait(waitTimeout, noPrompt)
 	expectNoPageErrors(t, studio)
 
-	// A control link has no clock of its own.
+	// A control link has no clock of its own, so it follows that of the pages.
 	s.root.put(route+"/now", object{"talk": "Coffee break"})
 	control := "/shoal/control/" + s.root.put(roomRoute(room, "control"), object{}).text("value.key")
-	s.anonymous.get(control).expect(object{"prompt": ""})
+	s.anonymous.get(control).expect(object{"prompt": "break"})
 	isClockSet.Store(true)
 	s.anonymous.await(control, "prompt", "break").expect(object{"promptTalk": "Coffee break"})
 

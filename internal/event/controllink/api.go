@@ -101,7 +101,7 @@ func (r *Routes) startBreak(c *api.Call, q *breakQuery, _ *api.None) (api.None, 
 }
 
 func (r *Routes) nextTalk(c *api.Call, _, _ *api.None) (api.None, error) {
-	talks, err := r.opts.Programs.Current(c.Context(), c.Video.ID)
+	talks, err := r.opts.Programs.CrewCurrent(c.Context(), &c.Video)
 	if err != nil {
 		return api.None{}, err
 	}

@@ -17,7 +17,7 @@ type controlStatus struct {
 	Seconds       int    `json:"seconds" doc:"The duration of the current broadcast, or 0."`
 	Talk          string `json:"talk" doc:"The title of the current talk, or empty."`
 	NextTalk      string `json:"nextTalk"`
-	Prompt        string `json:"prompt" doc:"What the program calls for: talk, break, resume, or empty. Always empty while the server's clock is not confirmed."`
+	Prompt        string `json:"prompt" doc:"What the program calls for: talk, break, resume, or empty."`
 	PromptUrgency string `json:"promptUrgency" doc:"low, normal, high for a talk that must not be recorded, or empty."`
 	PromptTalk    string `json:"promptTalk" doc:"The title of the entry that is due. It differs from nextTalk if presses were missed."`
 }
@@ -40,7 +40,7 @@ func (r *Routes) status(c *api.Call, _, _ *api.None) (controlStatus, error) {
 	if reply.Phase != "offline" && reply.Phase != "rehearsal" {
 		reply.Seconds = int(studio.Session.Seconds)
 	}
-	talks, err := r.opts.Programs.Current(c.Context(), c.Video.ID)
+	talks, err := r.opts.Programs.CrewCurrent(c.Context(), &c.Video)
 	if err != nil {
 		return controlStatus{}, err
 	}
@@ -50,7 +50,7 @@ func (r *Routes) status(c *api.Call, _, _ *api.None) (controlStatus, error) {
 	if talks.Next != nil {
 		reply.NextTalk = talks.Next.Title
 	}
-	var noCallerTime time.Time // a button sends no time, so there is no prompt while the clock is unconfirmed
+	var noCallerTime time.Time // a button sends no time
 	prompt, err := r.opts.Programs.Prompt(c.Context(), &c.Video, noCallerTime)
 	if prompt != nil {
 		reply.Prompt, reply.PromptUrgency, reply.PromptTalk = prompt.Action, prompt.Urgency, prompt.Talk.Title

@@ -26,6 +26,7 @@ import (
 	"time"
 
 	"github.com/google/uuid"
+	lru "github.com/hashicorp/golang-lru/v2"
 
 	"shoal/cluster/state"
 	"shoal/internal/api"
@@ -48,6 +49,8 @@ type Options struct {
 	Lives   *broadcast.Lives
 	Queue   *offline.Queue // gives the version of the replicated state
 	Clock   *calendar.Clock
+	// Event returns a stream's settings, including those that wait for quorum.
+	Event func(ctx context.Context, uuid string) (catalog.Event, error)
 	// Forward passes a request to the stream's ingest node, and reports whether that is another node.
 	Forward func(*api.Call) (bool, error)
 	// ClusterTime returns the time with which sessions are dated.
@@ -59,6 +62,8 @@ type Routes struct {
 	o         Options
 	cache     cache
 	firstSeen sightings
+	practices *lru.Cache[int64, practice] // by stream
+	crewTimes *lru.Cache[int64, crewTime]
 	changes   *keyed.Limiter[int64] // by user
 	imports   *keyed.Limiter[int64]
 	importing chan struct{} // limits the files in memory
@@ -71,6 +76,8 @@ func NewRoutes(o Options) *Routes {
 	return &Routes{
 		o:         o,
 		firstSeen: newSightings(),
+		practices: newPractices(),
+		crewTimes: newCrewTimes(),
 		changes:   keyed.NewLimiter[int64](30, time.Second, maxUsers),
 		imports:   keyed.NewLimiter[int64](10, 3*time.Second, maxUsers),
 		importing: make(chan struct{}, 2),
@@ -91,6 +98,7 @@ type Current struct {
 	Now      *Entry `json:"now"`
 	Next     *Entry `json:"next"`
 	Count    int    `json:"count" doc:"The number of talks in the program."`
+	Practice bool   `json:"practice,omitempty" doc:"As in getTalks."`
 	Revision int64  `json:"-"`
 }
 
@@ -106,6 +114,7 @@ type talkList struct {
 	Now      *talks.Talk       `json:"now"`
 	Next     *talks.Talk       `json:"next" doc:"It is a break only while a talk is running."`
 	Breaks   []string          `json:"breaks" doc:"The IDs of the breaks. They have doNotRecord, but are saved privately like any time between talks."`
+	Practice bool              `json:"practice,omitempty" doc:"The stream waits for Go live. Only the crew sees now and next as they are here, and Go live resets them."`
 	Replays  []talkReplay      `json:"replays" doc:"Oldest first. Guests get only the replays that are listed for them."`
 	Doubts   []talks.OpenDoubt `json:"doubts,omitempty" doc:"The talks that are recorded privately until decideTalk is called. Only for those who run the stream."`
 }
@@ -129,7 +138,7 @@ func (r *Routes) Operations() []api.Operation {
 		Method:  "PUT",
 		Path:    path + "/now",
 		Access:  api.Owner,
-		Summary: "Start or finish a talk, and cut the recording there.",
+		Summary: "Start or finish a talk, and cut the recording there. Before Go live, this is only practice.",
 	}, r.start)
 	run := start.Run
 	// A talk is started on the stream's ingest node, so the request is forwarded if that is another
@@ -216,7 +225,10 @@ func (r *Routes) load(ctx context.Context, stream int64) (*snapshot, error) {
 	return p, nil
 }
 
-func (r *Routes) current(c *api.Call, _, _ *api.None) (Current, error) {
+func (r *Routes) current(c *api.Call, q *viewQuery, _ *api.None) (Current, error) {
+	if q.wantsPractice(c) {
+		return r.CrewCurrent(c.Context(), &c.Video)
+	}
 	return r.Current(c.Context(), c.Video.ID)
 }
 
@@ -226,7 +238,11 @@ func (r *Routes) Current(ctx context.Context, stream int64) (Current, error) {
 	if err != nil {
 		return Current{}, err
 	}
-	return Current{Now: entryOf(p.Now), Next: entryOf(p.Next), Count: len(p.Talks), Revision: p.Revision}, nil
+	return p.current(), nil
+}
+
+func (s *snapshot) current() Current {
+	return Current{Now: entryOf(s.Now), Next: entryOf(s.Next), Count: len(s.Talks), Practice: s.isPractice, Revision: s.Revision}
 }
 
 func entryOf(t *talks.Talk) *Entry {
@@ -246,8 +262,8 @@ func withoutAbstract(t *talks.Talk) *talks.Talk {
 	return &short
 }
 
-func (r *Routes) list(c *api.Call, _, _ *api.None) (talkList, error) {
-	p, err := r.load(c.Context(), c.Video.ID)
+func (r *Routes) list(c *api.Call, q *viewQuery, _ *api.None) (talkList, error) {
+	p, err := r.loadView(c.Context(), &c.Video, q.wantsPractice(c))
 	if err != nil {
 		return talkList{}, err
 	}
@@ -257,6 +273,7 @@ func (r *Routes) list(c *api.Call, _, _ *api.None) (talkList, error) {
 		Now:      p.Now,
 		Next:     p.Next,
 		Breaks:   p.breaks,
+		Practice: p.isPractice,
 		Replays:  []talkReplay{},
 	}
 	for _, v := range p.replays {
@@ -345,7 +362,7 @@ func (r *Routes) saveEdit(c *api.Call, revision int64, edited []fileTalk) (talkL
 	if err := moveStartTimes(c, event, change); err != nil {
 		return talkList{}, err
 	}
-	return r.list(c, nil, nil)
+	return r.list(c, &viewQuery{Preview: true}, nil)
 }
 
 // stopRecordingIfMarked is called after an edit could not be saved. If the edit marks the running
@@ -430,10 +447,10 @@ func (r *Routes) start(c *api.Call, _ *api.None, body *talkChoice) (talkList, er
 	} else if body.Talk != "" {
 		return talkList{}, api.Invalid("talk", "is not in the program")
 	}
-	if err := r.startTalk(c, talk); err != nil {
+	if err := r.press(c, p, talk); err != nil {
 		return talkList{}, err
 	}
-	return r.list(c, nil, nil)
+	return r.list(c, &viewQuery{Preview: true}, nil)
 }
 
 // acquireImport takes one of the slots that limit the files in memory.

@@ -14,6 +14,8 @@ type snapshot struct {
 	talks.Program
 	replays []talks.Replay
 	breaks  []string // IDs of the program's entries that are breaks
+
+	isPractice bool // Now and Next come from a rehearsal
 }
 
 // cache keeps snapshots until the replicated state changes, because every guest polls them.

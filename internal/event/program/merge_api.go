@@ -184,7 +184,7 @@ func (r *Routes) decide(c *api.Call, _ *api.None, body *doubtDecision) (talkList
 	if err := allowTalks(c.Context(), r.o.Store, event, &c.Video, ids); err != nil {
 		return talkList{}, err
 	}
-	return r.list(c, nil, nil)
+	return r.list(c, &viewQuery{Preview: true}, nil)
 }
 
 // allowTalks answers the question that talks.Store.OpenDoubts lists for each talk. A talk that is told

@@ -45,8 +45,8 @@ func (r *Routes) getPrompt(c *api.Call, q *promptQuery, _ *api.None) (promptRepl
 	return promptReply{p}, err
 }
 
-// Prompt returns what a stream's crew should press now, or nil. While the node's clock is not
-// confirmed, it uses callerTime, and returns nil if that is zero. It does not check access.
+// Prompt returns what a stream's crew should press now, or nil. callerTime counts while the node's
+// clock is not confirmed, and may be zero. Prompt does not check access.
 func (r *Routes) Prompt(ctx context.Context, stream *catalog.Video, callerTime time.Time) (*Prompt, error) {
 	status, isKnown := r.o.Lives.Get(stream.LiveID())
 	isOnAir := isKnown && status.State.IsOpen()
@@ -58,13 +58,7 @@ func (r *Routes) Prompt(ctx context.Context, stream *catalog.Video, callerTime t
 	if err != nil {
 		return nil, err
 	}
-	now, isConfirmed := r.o.Clock.Read()
-	if !isConfirmed {
-		now = callerTime
-	}
-	if now.IsZero() {
-		return nil, nil
-	}
+	now := r.promptTime(stream.ID, callerTime)
 	state := room{talks: p.Talks, current: p.Now, last: p.lastTalk(), isPaused: isPaused}
 	if state.last >= 0 {
 		state.lastStart, err = r.startTime(ctx, stream.ID, p.Talks[state.last].ID, state.inTalk(), now)

@@ -21,6 +21,15 @@ export function getProgram(stream: string, videoFileToken?: string): Promise<Pro
   return call("GET", base(stream) + query({ videoFileToken }));
 }
 
+/** The crew's view includes the presses of a rehearsal. */
+export function getCrewProgram(stream: string): Promise<Program> {
+  return call("GET", base(stream) + query({ preview: true }));
+}
+
+export function getCrewCurrentTalk(stream: string): Promise<Reply<"getCurrentTalk">> {
+  return call("GET", `${base(stream)}/now${query({ preview: true })}`);
+}
+
 export function getCurrentTalk(stream: string, videoFileToken?: string): Promise<Reply<"getCurrentTalk">> {
   return call("GET", `${base(stream)}/now${query({ videoFileToken })}`);
 }

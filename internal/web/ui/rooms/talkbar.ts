@@ -1,5 +1,5 @@
 // A room's current talk on the monitor, with the button that starts the next one.
-import { getCurrentTalk, type Program, startTalk } from "../api/talks.ts";
+import { getCrewCurrentTalk, type Program, startTalk } from "../api/talks.ts";
 import { el, refill } from "../dom.ts";
 import { showFailure } from "../failure.ts";
 import { reportOutage } from "../failure-notice.ts";
@@ -17,6 +17,7 @@ export class TalkBar {
   private readonly talks = el("dl", { class: "talk-current" });
   private readonly button = el("button", { type: "button", class: "button slim next-talk" });
   private readonly failure = el("div", { class: "notice", role: "alert", hidden: true });
+  private readonly practice = text("p", "talkedit.practice", { class: "hint talk-practice", hidden: true });
   readonly root = el("div", { class: "monitor-talks", hidden: true }, this.talks, this.button, this.failure);
   private readonly prompt: TalkPrompt;
   private roomName = "";
@@ -37,6 +38,7 @@ export class TalkBar {
     };
     this.prompt = new TalkPrompt(uuid, onStart, moveFocus);
     this.root.prepend(this.prompt.root);
+    this.failure.before(this.practice);
     this.button.addEventListener("click", () => void this.advance());
   }
 
@@ -45,7 +47,7 @@ export class TalkBar {
     if (performance.now() < this.nextPoll) return;
     this.nextPoll = Infinity;
     const { changes } = this;
-    const current = await getCurrentTalk(this.uuid).catch(reportOutage);
+    const current = await getCrewCurrentTalk(this.uuid).catch(reportOutage);
     if (current && changes === this.changes) {
       this.root.hidden = current.count === 0;
       this.draw(current);
@@ -72,7 +74,8 @@ export class TalkBar {
     this.draw(withBreaks(program));
   }
 
-  private draw({ now, next }: Pick<Program, "now" | "next">): void {
+  private draw({ now, next, practice }: Pick<Program, "now" | "next" | "practice">): void {
+    this.practice.hidden = !(practice && now);
     this.next = next?.id ?? "";
     refill(this.talks, [now, next, language()], () =>
       nowAndNext(now ? describeTalk(now) : text("span", "talkedit.none"), next),

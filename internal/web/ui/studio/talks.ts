@@ -1,6 +1,6 @@
 // The studio's Talks tab, and the bar with Next talk above the preview.
 import { showAired } from "../afterwards/room.ts";
-import { decideTalk, getProgram, type Program, saveProgram, startTalk, type Talk } from "../api/talks.ts";
+import { decideTalk, getCrewProgram, type Program, saveProgram, startTalk, type Talk } from "../api/talks.ts";
 import { getVideo } from "../api/videos.ts";
 import { el, find, refill } from "../dom.ts";
 import { showFailure } from "../failure.ts";
@@ -35,7 +35,7 @@ const make: MakePanel = ({ uuid }) => {
     node.addEventListener("click", async () => {
       showFailure(failure, undefined);
       try {
-        await action(program ?? (await getProgram(uuid)));
+        await action(program ?? (await getCrewProgram(uuid)));
       } catch (error) {
         showFailure(failure, error);
         failure.scrollIntoView({ block: "nearest" });
@@ -69,7 +69,9 @@ const make: MakePanel = ({ uuid }) => {
   const current = el("dl", { class: "talk-current" });
   const finish = button("talkedit.finish", { id: "finish-talk", class: "button" }, () => start(""));
   const next = button("talkedit.next", { id: "next-talk", class: "button strong" }, (p) => start(p.next?.id ?? ""));
-  const bar = el("div", { id: "talk-bar", hidden: true }, el("div", { "aria-live": "polite" }, current), finish, next);
+  const practice = text("p", "talkedit.practice", { class: "hint talk-practice", hidden: true });
+  const lineup = el("div", { "aria-live": "polite" }, current, practice);
+  const bar = el("div", { id: "talk-bar", hidden: true }, lineup, finish, next);
   const doubts: Doubts = new Doubts((key, id, name, talks, refused) =>
     rowButton(key, id, name, async () => {
       await change(decideTalk(uuid, talks, refused));
@@ -84,7 +86,7 @@ const make: MakePanel = ({ uuid }) => {
   const add = button("talkedit.add", { id: "add-talk" }, (p) => editTalk(p.talks, undefined, saver(p)));
   const importButton = button("talkedit.import", { id: "import-talks" }, async () => {
     const { name, channel } = await getVideo(uuid);
-    importTalks({ uuid, name, channel: channel.name }, () => change(getProgram(uuid)));
+    importTalks({ uuid, name, channel: channel.name }, () => change(getCrewProgram(uuid)));
   });
   const noReplays = text("p", "talkedit.noReplays", { class: "notice", hidden: true });
   const list = el("div", { id: "talk-program" });
@@ -106,6 +108,7 @@ const make: MakePanel = ({ uuid }) => {
     if (p.revision > 0) waiting.start();
     const focused = document.activeElement;
     bar.hidden = p.talks.length === 0;
+    practice.hidden = !p.practice;
     finish.hidden = !p.now;
     next.hidden = !p.next;
     refill(current, [p.now, p.next, language()], () =>
@@ -127,7 +130,7 @@ const make: MakePanel = ({ uuid }) => {
   async function poll(): Promise<void> {
     const before = changes;
     nextPoll = Infinity;
-    const result = await getProgram(uuid).catch(reportOutage);
+    const result = await getCrewProgram(uuid).catch(reportOutage);
     if (result && changes === before) draw(result);
     await prompt.refresh(!bar.hidden);
     nextPoll = performance.now() + pollInterval;
