@@ -35,8 +35,9 @@ func (b *board) networks() []Network {
 	if b.router == "" {
 		flags = "0x0"
 	}
+	const routes = "Iface Destination Gateway\neth0 00000000 %08X\n"
 	root := fstest.MapFS{
-		"proc/net/route": {Data: fmt.Appendf(nil, "Iface Destination Gateway\neth0 00000000 %08X\n", binary.NativeEndian.Uint32(gateway.AsSlice()))},
+		"proc/net/route": {Data: fmt.Appendf(nil, routes, binary.NativeEndian.Uint32(gateway.AsSlice()))},
 		"proc/net/arp":   {Data: fmt.Appendf(nil, "IP address HW type Flags\n%s 0x1 %s %s * eth0\n", gateway, flags, b.router)},
 	}
 	return ReadNetworks(root, []netip.Prefix{netip.MustParsePrefix("127.0.0.1/8"), netip.MustParsePrefix("172.17.0.1/16"), b.address})
