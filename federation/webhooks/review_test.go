@@ -31,7 +31,8 @@ func TestReviewedReplayIsReadyAgain(t *testing.T) {
 	must(db.Propose(ctx, createWebhook{ID: "a", Name: "Archive", URL: "https://example.org", Events: ReplayReady}))
 	room := must(c.CreateLive(ctx, catalog.NewLive{ChannelID: 1, Name: "Hall", Privacy: catalog.Public, SaveReplay: true, Permanent: true}))
 	session := must(c.BeginSession(ctx, catalog.NewSession{Video: room.UUID, At: db.Now(), MaxLives: 1, MaxUser: 1}))
-	must(db.Propose(ctx, catalogtest.SQLCommand{SQL: `INSERT INTO replay_review (recording, talk, edge) SELECT uuid, 'a', 'end' FROM session`}))
+	const suspect = `INSERT INTO replay_review (recording, talk, edge) SELECT uuid, 'a', 'end' FROM session`
+	must(db.Propose(ctx, catalogtest.SQLCommand{SQL: suspect}))
 	replay := must(c.EndSession(ctx, catalog.EndSession{UUID: session.UUID, At: db.Now(), Recording: &catalog.Recording{Bytes: 1}}))
 	expect(`replay.ready "privacy":"private"`)
 

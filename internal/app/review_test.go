@@ -83,13 +83,15 @@ func TestReview(t *testing.T) {
 			t.Fatalf("got %+v, want one review", waiting)
 		}
 		w := waiting[0]
-		if got := fmt.Sprintln(w.Video.Name, w.Room.Name, w.Refused, w.Edge, w.Privacy); got != "Talk two Main hall [{Talk secret}] end 1\n" {
+		got := fmt.Sprintln(w.Video.Name, w.Room.Name, w.Refused, w.Edge, w.Privacy)
+		if got != "Talk two Main hall [{Talk secret}] end 1\n" {
 			t.Errorf("got %s", got)
 		}
 
 		const mark = `"mayContainRefusedTalk":true`
 		marked := []string{
-			"/api/v1/videos/" + video, "/api/v1/users/me/videos", r.api, "/api/v1/shoal/event-report", "/api/v1/shoal/lives/" + r.uuid + "/timeline",
+			"/api/v1/videos/" + video, "/api/v1/users/me/videos", r.api, "/api/v1/shoal/event-report",
+			"/api/v1/shoal/lives/" + r.uuid + "/timeline",
 		}
 		for _, path := range marked {
 			if reply := r.call("GET", path, "", nil); !strings.Contains(reply, mark) || strings.Contains(reply, `"publishable":true`) {
@@ -105,7 +107,8 @@ func TestReview(t *testing.T) {
 			}
 		}
 		r.expectCode("PUT", "/api/v1/videos/"+video, `{"privacy": 2}`, "refused_talk")
-		r.expectCode("PUT", "/api/v1/shoal/lives/"+r.uuid+"/fallback", fmt.Sprintf(`{"video": %q, "includePrivate": true}`, video), "refused_talk")
+		fallback := fmt.Sprintf(`{"video": %q, "includePrivate": true}`, video)
+		r.expectCode("PUT", "/api/v1/shoal/lives/"+r.uuid+"/fallback", fallback, "refused_talk")
 
 		path := "/api/v1/shoal/videos/" + video + "/review"
 		decision := func(version string, end int64) string {

@@ -42,7 +42,8 @@ func SetWithheldAudienceTx(tx *state.Tx, recording string, a *WithheldAudience) 
 		return err
 	}
 	passwords, _ := json.Marshal(append([]string{}, a.Passwords...)) // strings cannot fail
-	_, err = tx.Exec(`INSERT OR REPLACE INTO withheld_audience VALUES (?, ?, ?, ?)`, recording, a.Privacy, string(passwords), a.OnlySuspected)
+	_, err = tx.Exec(`INSERT OR REPLACE INTO withheld_audience VALUES (?, ?, ?, ?)`,
+		recording, a.Privacy, string(passwords), a.OnlySuspected)
 	return err
 }
 

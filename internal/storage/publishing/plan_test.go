@@ -31,7 +31,7 @@ func TestNextStep(t *testing.T) {
 		"removed by the user":              {videoCopy{Excluded: true}, source{privacy: public, automatic: true}, stepNone},
 		"chosen while private":             {videoCopy{Chosen: private}, source{privacy: private}, stepUpload},
 		"restricted during the upload":     {videoCopy{Chosen: public, transfer: uploading}, source{privacy: private}, stepRemove},
-		"suspected during the upload":      {videoCopy{Chosen: private, transfer: uploading}, source{privacy: private, marked: true}, stepRemove},
+		"chosen, then suspected":           {videoCopy{Chosen: private}, source{privacy: private, marked: true}, stepForget},
 		"trimmed during the upload":        {videoCopy{Chosen: public, transfer: uploading}, source{privacy: public, media: "x"}, stepRemove},
 		"restricted after a lost reply":    {videoCopy{transfer: arrived(public, false)}, source{privacy: private}, stepRestrict},
 		"restriction undone midway":        {videoCopy{transfer: arrived(public, false)}, source{privacy: public}, stepReveal},

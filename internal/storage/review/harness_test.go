@@ -161,8 +161,8 @@ func (n *node) end(recording, name string) string {
 	if withheld {
 		assert.NoError(n, n.catalog.WithholdReplay(ctx, recording))
 	}
-	end := catalog.EndSession{UUID: recording, At: n.db.Now(), ReplayName: name, Recording: &catalog.Recording{Duration: time.Hour, Bytes: 1}}
-	_, err = n.catalog.EndSession(ctx, end)
+	media := &catalog.Recording{Duration: time.Hour, Bytes: 1}
+	_, err = n.catalog.EndSession(ctx, catalog.EndSession{UUID: recording, At: n.db.Now(), ReplayName: name, Recording: media})
 	assert.NoError(n, err)
 	return recording
 }
@@ -196,7 +196,9 @@ func (n *node) update(video string, change catalog.VideoChange) error {
 // look returns the command that publishes a recording as it is now.
 func (n *node) look(recording string) finish {
 	n.Helper()
-	version, err := state.Get(n.Context(), n.reader, func(q state.Querier) (string, error) { return readVersion(n.Context(), q, recording) })
+	version, err := state.Get(n.Context(), n.reader, func(q state.Querier) (string, error) {
+		return readVersion(n.Context(), q, recording)
+	})
 	assert.NoError(n, err)
 	return finish{Video: n.video(recording).UUID, Recording: recording, Version: version, Publish: true}
 }

@@ -163,7 +163,8 @@ func TestSplitByCodec(t *testing.T) {
 		reg := state.NewRegistry()
 		register(reg)
 		split, _, err := reg.Decode(fmt.Appendf(nil, `{"k": "trim.split/1", "c": {"trim": {"session": %q, "section": "{}", "duration": %d},
-			"parts": [{"video": %[3]q, "session": %[3]q, "duration": %[2]d, "section": "{\"origin\":\"%[1]s\"}"}]}}`, one, 30*time.Minute, part))
+			"parts": [{"video": %[3]q, "session": %[3]q, "duration": %[2]d, "section": "{\"origin\":\"%[1]s\"}"}]}}`,
+			one, 30*time.Minute, part))
 		assert.NoError(t, err)
 		_, err = n.db.Propose(t.Context(), split)
 		assert.NoError(t, err)
@@ -267,7 +268,8 @@ func TestDataOfEarlierRelease(t *testing.T) {
 	registerReleased(released)
 	n := newServer(t, fsmtest.NewAt(t, register, released.Versions()))
 	n.refuse("secret", false)
-	held, late, edited, own, published, other := n.give("one"), n.give("secret"), n.give("two"), n.give("two"), n.give("two"), n.give("three")
+	held, late := n.give("one"), n.give("secret")
+	edited, own, published, other := n.give("two"), n.give("two"), n.give("two"), n.give("three")
 	assert.NoError(t, n.talks.Hold(t.Context(), held))
 	n.refuse("secret", true)
 	n.sql(`INSERT INTO replay_part VALUES ('%s', '%[1]s', '{"unrecorded":["secret"]}'), ('%s', '%[2]s', '{"talk":"secret"}'),
