@@ -59,7 +59,8 @@ func TestConversionOutlastsUnrecordedTalk(t *testing.T) {
 				if !isReady {
 					return errors.New("ffmpeg is not ready")
 				}
-				hasMiddle := slices.ContainsFunc(packets, func(f frame) bool { return (f.start - start - segmentDuration/2).Abs() < frameDuration })
+				middle := start + segmentDuration/2
+				hasMiddle := slices.ContainsFunc(packets, func(f frame) bool { return (f.start - middle).Abs() < frameDuration })
 				if want := !s.isParent || n != unrecorded; hasMiddle != want {
 					t.Errorf("with isParent = %t, segment %d has audio: %t", s.isParent, n, hasMiddle)
 				}
