@@ -151,11 +151,14 @@ func (d *eventDay) perform(order []talks.Talk, changeover time.Duration) {
 	d.end = at.Add(5 * time.Minute)
 }
 
-// announce enters the new order in the program, during the entry before the first change.
+// announce enters the new order in the program, during the last talk before the first change. Once
+// that talk has ended next to a refused one, it keeps its review.
 func (d *eventDay) announce(order []talks.Talk, firstChanged int, changeover time.Duration) {
 	at := doorsOpen.Add(time.Minute)
-	if firstChanged > 0 {
-		at = d.stage[firstChanged-1].from.Add(5 * time.Minute)
+	for _, a := range d.stage[:firstChanged] {
+		if !isCoffee(a.Talk) {
+			at = a.from.Add(5 * time.Minute)
+		}
 	}
 	d.actions = append(d.actions, action{at: at, kind: editProgram, program: schedule(order, changeover)})
 }

@@ -141,14 +141,17 @@ func (d *eventDay) enter(t turn) (skipped []int) {
 		skipped = skipped[:min(reach, len(skipped))]
 	}
 	switch {
-	case place != 0: // the crew has chosen this talk
+	case place < 0: // the crew has gone back to correct itself
 		d.lag, d.lead = 0, 0
 	case d.hasLasted(t.start()):
-		d.lag = reach
+		d.lag = max(reach-place, 0)
+		if d.lead > 0 { // the program may have had another order when the crew pressed Next talk
+			d.lead += place
+		}
 	case reach > 0: // the crew is catching up
-		d.lag = reach - 1
+		d.lag = max(reach-place-1, 0)
 	default:
-		d.lead++
+		d.lead += place + 1
 	}
 	d.position, d.next = t.position, t.position+1
 	d.began, d.planned = t.start(), d.talks[t.position].Start
