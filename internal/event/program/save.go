@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"slices"
+	"time"
 
 	"shoal/cluster/state"
 	"shoal/internal/event/talks"
@@ -102,6 +103,10 @@ func saveChange(ctx context.Context, store *talks.Store, e talks.Event, c eventC
 		return err
 	}
 	err := errors.Join(settle(ctx, store, e.Channel, c), store.RelaxConsents(ctx, e, consents))
+	for _, room := range c.rooms {
+		// The replays next to a new refusal are private before the reply. After an error, talks.Screener tries again.
+		_ = store.Screen(ctx, room.ID, time.Time{})
+	}
 	if len(c.rooms) > 0 {
 		// The programs are saved, so the change has succeeded. A failure has only left refusals and
 		// doubts behind, which the next change or a person removes.

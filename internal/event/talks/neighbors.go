@@ -171,7 +171,7 @@ func (d *eventDay) outlook(now time.Time) (ahead []int, reach int) {
 			continue
 		}
 		ahead = append(ahead, i)
-		due := d.talks[i].Start.Add(d.length(i)/2).Sub(d.planned)
+		due := d.talks[i].Start.Add(d.length(i) / 2).Sub(d.planned)
 		if due > 0 && due < now.Sub(d.began) {
 			reach++
 		}
