@@ -302,8 +302,12 @@ func (s *subject) lookAtRoutes(n *node.Node) sightings {
 	if s.phase == fromArchive {
 		s.lookAtArchive(n, seen)
 	}
+	keepsBuffer := slices.ContainsFunc(s.withdrawals, func(w *withdrawal) bool { return w.keepsBuffer })
 	for _, uuid := range append(s.replays(), s.uuid) {
 		for _, p := range s.playbackProbes(n, uuid) {
+			if keepsBuffer && p.name == "DVR segments" {
+				continue // another probe requests the first segment by name
+			}
 			if s.hides(p.kind, earlyMedia) || s.hides(p.kind, laterMedia) {
 				p.look(seen)
 			}

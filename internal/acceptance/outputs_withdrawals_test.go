@@ -38,6 +38,7 @@ type withdrawal struct {
 	affectsSite    bool // it needs a site of its own
 	stopsStream    bool // nobody clicks Go live afterwards
 	keepsPlaylists bool // they may go on listing the broadcast
+	keepsBuffer    bool // the rewind playlist may go on listing the live buffer
 	duringReview   bool // it follows a restore
 }
 
@@ -356,6 +357,7 @@ var recordingWithdrawals = []*withdrawal{
 		apply:          func(s *subject) { s.saveProgram(s.uuid, s.talk(false), s.secondTalk(true)) },
 		worksOffline:   true,
 		keepsPlaylists: true,
+		keepsBuffer:    true,
 	},
 	{
 		name:         "move an unrecorded talk here",

@@ -29,7 +29,8 @@ func plansRefusal(ctx context.Context, q state.Querier, stream int64) (bool, err
 	return slices.Contains(areBreaks, false), err
 }
 
-// withNeighbors keeps viewers from rewinding a stream whose open session is next to a refused talk.
+// withNeighbors keeps viewers from rewinding a stream whose latest session is next to a refused talk. That
+// includes an ended one, because its segments can be requested until the next broadcast starts.
 func withNeighbors(ctx context.Context, q state.Querier, stream int64, c Cutoff) (Cutoff, error) {
 	migrated, err := state.HasTable(ctx, q, "talk_no_rewind")
 	if err != nil {
@@ -39,7 +40,8 @@ func withNeighbors(ctx context.Context, q state.Querier, stream int64, c Cutoff)
 		return c, nil
 	}
 	isNeighbor, err := state.Value[bool](ctx, q, "rewind",
-		`SELECT EXISTS (SELECT 1 FROM session WHERE video_id = ? AND end_at = 0 AND uuid IN talk_no_rewind)`, stream)
+		`SELECT EXISTS (SELECT 1 FROM session s WHERE id = (SELECT max(id) FROM session WHERE video_id = ?)
+			AND (uuid IN talk_no_rewind OR EXISTS (SELECT 1 FROM replay_review WHERE recording = s.uuid)))`, stream)
 	if isNeighbor {
 		c.firstRecorded = math.MaxUint64
 	}
