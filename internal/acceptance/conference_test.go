@@ -72,7 +72,8 @@ func (h *site) awaitReviews(room string, count int) []waitingReplay {
 func (h *site) publishWaiting(room string, count int) {
 	h.Helper()
 	for _, r := range h.awaitReviews(room, count) {
-		h.mustCall(http.MethodPost, "/api/v1/shoal/videos/"+r.Video.UUID+"/review", map[string]any{"version": r.Version, "publish": true}, nil)
+		review := map[string]any{"version": r.Version, "publish": true}
+		h.mustCall(http.MethodPost, "/api/v1/shoal/videos/"+r.Video.UUID+"/review", review, nil)
 	}
 }
 
