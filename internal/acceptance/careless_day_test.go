@@ -140,8 +140,10 @@ func TestCarelessDay(t *testing.T) {
 	crew.press(`#waiting-reviews [id^="look-"]`)
 	for _, step := range []string{"#look-seconds-earlier", "#look-later"} {
 		crew.awaitText("#look-form", "Incident stories")
+		crew.Wait(waitTimeout, `document.querySelector("#look-video")?.played.length > 0`)
+		crew.press(step) // the player then rests on the edge
 		if !crew.reviewShows("refused") {
-			t.Fatal("the review does not open at the refused talk")
+			t.Fatal("the review is not at the edge with the refused talk")
 		}
 		for crew.reviewShows("refused") {
 			crew.press(step)
