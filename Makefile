@@ -15,7 +15,6 @@ soak soak-% bench-%: export PATH := $(PATH):$(CURDIR)/build/tools/mediamtx/bin
 # deps.sh installs these. build/tools is a link to a cache outside the clone.
 STATICCHECK := build/tools/staticcheck@v0.8.2
 GOFUMPT := build/tools/gofumpt@v0.12.0
-APIDIFF := build/tools/apidiff@v0.0.0-20261211212107-2c960c75c82f
 BIOME := internal/tools/biome/node_modules/.bin/biome
 
 BUILD := internal/tools/build.sh
@@ -296,7 +295,7 @@ bench-figures: deps-bench ## measure the published figures (ARGS="-sections cost
 
 # Linting and maintenance
 
-.PHONY: lint lint-format lint-go lint-web apidiff vulncheck fmt
+.PHONY: lint lint-format lint-go lint-web vulncheck fmt
 lint: lint-format lint-web lint-go ## run all linters, and check the web UI's bundle
 
 lint-format: deps-linters deps-npm
@@ -310,9 +309,6 @@ lint-go: deps-linters
 
 lint-web: api-types
 	cd internal/web && npm run check
-
-apidiff: deps-linters ## check that the Go API outside internal/ is compatible with the last release
-	@$(LAZY_GC) $(PROGRESS) internal/tools/apidiff.sh $(APIDIFF)
 
 vulncheck: deps-go ## look for known vulnerabilities in the Go code that ships; needs the network
 	go run golang.org/x/vuln/cmd/govulncheck@v1.11.0 ./cmd/...

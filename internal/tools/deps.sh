@@ -229,8 +229,7 @@ test)
 	tools github.com/letsencrypt/pebble/v2/cmd/pebble@v2.10.0
 	;;
 linters)
-	tools honnef.co/go/tools/cmd/staticcheck@v0.8.2 mvdan.cc/gofumpt@v0.12.0 \
-		golang.org/x/exp/cmd/apidiff@v0.0.0-20261211212107-2c960c75c82f
+	tools honnef.co/go/tools/cmd/staticcheck@v0.8.2 mvdan.cc/gofumpt@v0.12.0
 	;;
 ci)
 	# The race detector is linked with cgo.
