@@ -28,7 +28,7 @@ func (n *Node) RunWithoutSockets(ctx context.Context) error {
 	}
 	g.add(untilCanceled("replay splitting", splitter.Run))
 	for _, server := range n.servers {
-		if slices.Contains([]string{"captions", "titles", "play log", "presenters", "breaks", "dead air", "checks", "alerts", "radio listeners", "audience history", "episodes from archives"}, server.name) {
+		if slices.Contains([]string{"captions", "titles", "play log", "presenters", "breaks", "dead air", "checks", "alerts", "radio listeners", "audience history", "episodes from archives", "reviews"}, server.name) {
 			g.add(server)
 		}
 	}

@@ -149,3 +149,31 @@ func TestReportTellsDeletedFromUnstarted(t *testing.T) {
 		}
 	})
 }
+
+// TestSlipsCanBeUndone takes back a press, presses on an outdated page, and marks the wrong talk.
+func TestSlipsCanBeUndone(t *testing.T) {
+	runRadio(t, func(t *testing.T, node *radio) {
+		r := newTalkRoom(node)
+		r.save(1)
+		r.say("", 5)
+		for _, talk := range []string{"one", "two", "one", "two"} {
+			r.press(talk)
+			r.say("", 10)
+		}
+		r.expectCode("PUT", r.api+"/now?expect=one", `{"talk": "one"}`, "talk_changed")
+		r.expectCode("PUT", r.api+"/now?expect=one", `{"talk": ""}`, "talk_changed")
+		r.call("PUT", r.api+"/now?expect=two", `{"talk": ""}`, nil)
+		r.say("", 5)
+		r.end()
+		all := r.replays()
+		if len(all) != 6 || all[1].Private || !all[2].Private || all[4].Private {
+			t.Fatalf("the replays are %+v, want the first of talk two to be private", all)
+		}
+
+		r.save(2, "two")
+		r.expectText(r.api, true, "mayContainRefusedTalk")
+		r.save(3)
+		r.expectText(r.api, false, "mayContainRefusedTalk")
+		r.expectText("/api/v1/shoal/reviews", true, `"lifted":true`)
+	})
+}

@@ -210,6 +210,7 @@ func TestTalks(t *testing.T) {
 		path, body = r.cutRequest(two, -4)
 		r.refuses("POST", path, body, "more people")
 		r.save(1, "secret", "three")
+		r.publishWaiting() // talk two is next to talk three on the timeline
 		r.expect("private[doors] Talk one[doors one two] Talk two[two] private[three]")
 		r.call("PUT", "/api/v1/shoal/videos/"+one.UUID+"/trim", `{"end": 6000}`, nil)
 		r.refuses("GET", path, "", "Undo that trim")

@@ -430,7 +430,7 @@ func sortFileTalks(all []fileTalk) {
 }
 
 // start starts the chosen talk. An empty choice finishes the current talk.
-func (r *Routes) start(c *api.Call, _ *api.None, body *talkChoice) (talkList, error) {
+func (r *Routes) start(c *api.Call, q *pressQuery, body *talkChoice) (talkList, error) {
 	stopsRecording := func(p *snapshot) bool {
 		return isUnrecorded(p.Talks, body.Talk) && !p.InUnrecordedTalk()
 	}
@@ -446,6 +446,9 @@ func (r *Routes) start(c *api.Call, _ *api.None, body *talkChoice) (talkList, er
 		talk = p.Talks[i]
 	} else if body.Talk != "" {
 		return talkList{}, api.Invalid("talk", "is not in the program")
+	}
+	if err := r.checkExpected(c, q.Expect, talk); err != nil {
+		return talkList{}, err
 	}
 	if err := r.press(c, p, talk); err != nil {
 		return talkList{}, err

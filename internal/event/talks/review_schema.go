@@ -49,7 +49,8 @@ SELECT *, NOT lifted AND (NOT reviewed OR talk <> '' AND talk = own_talk AND is_
 			AS is_private,
 		EXISTS (SELECT 1 FROM talk_program g CROSS JOIN json_each(g.talks) e
 			WHERE g.video_id = s.video_id AND e.value ->> 'id' = x.talk AND NOT e.value ->> 'doNotRecord')
-		AND NOT EXISTS (SELECT 1 FROM talk_mark WHERE video_id = s.video_id AND talk = x.talk AND unrecorded)
+		AND NOT EXISTS (SELECT 1 FROM talk_mark WHERE video_id = s.video_id AND talk = x.talk AND unrecorded
+			AND (video_id, number) NOT IN talk_marked_late)
 		AND NOT EXISTS (SELECT 1 FROM video v CROSS JOIN talk_refusal r ON r.channel_id = v.channel_id
 			WHERE v.id = s.video_id AND r.room = v.uuid AND r.talk = x.talk)
 		AND NOT EXISTS (SELECT 1 FROM talk_in_doubt WHERE video_id = s.video_id AND talk = x.talk) AS lifted

@@ -29,8 +29,8 @@ type Recording struct {
 }
 
 // Withheld reports whether the replay of a session that is about to end must be private, because it
-// was recorded between talks, ran past the next mark, or is next to a refused talk. In the last case, it
-// also stores that the replay needs a review.
+// was recorded between talks, began with a press that the crew took back, ran past the next mark, or is
+// next to a refused talk. In the last case, it also stores that the replay needs a review.
 //
 // The session of an unrecorded talk is normally empty and gets no replay. If it has media, that media
 // may be of other talks. Withholding the session then saves the media as a private replay.
@@ -63,7 +63,23 @@ func (s *Store) Withheld(ctx context.Context, session *Session, r Recording) (bo
 	if isUnattended && session.SavesReplay && state.RequireTable(ctx, s.reader, beforeReviewsTable) == nil {
 		return false, err
 	}
-	return len(found) > 0 || ranPast || session.Talk == "" && !isUnattended, err
+	return len(found) > 0 || ranPast || room.isTakenBack(session.UUID) || session.Talk == "" && !isUnattended, err
+}
+
+// isTakenBack reports whether the crew has started a session's talk by mistake, and has soon gone back to
+// the previous one. The session then shows the previous speaker.
+func (r *roomLog) isTakenBack(session string) bool {
+	i := slices.IndexFunc(r.takes, func(t take) bool { return t.recording == session })
+	if i < 1 || i+1 >= len(r.takes) {
+		return false
+	}
+	before, t, after := r.takes[i-1], r.takes[i], r.takes[i+1]
+	position := r.program.index(t.talk)
+	if position < 0 || before.talk == "" || after.talk != before.talk {
+		return false
+	}
+	planned := r.program.Talks[position]
+	return t.end.Sub(t.start) < planned.End.Sub(planned.Start)/clickThrough
 }
 
 // hasPressOnDayOf reports whether the crew has started a talk on the day of a session.

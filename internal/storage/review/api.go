@@ -89,6 +89,7 @@ type refusedTalk struct {
 	Title    string `json:"title" doc:"Empty if the program no longer has the talk."`
 	Speakers string `json:"speakers"`
 	Edge     string `json:"edge" enum:"start,end,anywhere"`
+	Lifted   bool   `json:"lifted,omitempty" doc:"The talk has been allowed since the replay began to wait."`
 }
 
 type reviewedTrim struct {
@@ -165,9 +166,9 @@ func (w waiting) describe(ctx context.Context, q state.Querier, v *catalog.Video
 // refusedTalks lists the talks to look for. Lifted refusals are named only if there are no others.
 func (w waiting) refusedTalks(ctx context.Context, q state.Querier) ([]refusedTalk, error) {
 	return state.List(ctx, q, "refused talks", func(row state.Row) (t refusedTalk, err error) {
-		err = row.Scan(&t.Talk, &t.Title, &t.Speakers, &t.Edge)
+		err = row.Scan(&t.Talk, &t.Title, &t.Speakers, &t.Edge, &t.Lifted)
 		return t, err
-	}, `SELECT x.talk, coalesce(e.value ->> 'title', ''), coalesce(e.value ->> 'speakers', ''), x.edge
+	}, `SELECT x.talk, coalesce(e.value ->> 'title', ''), coalesce(e.value ->> 'speakers', ''), x.edge, x.lifted
 		FROM replay_suspicion x LEFT JOIN talk_program p ON p.video_id = x.room
 			LEFT JOIN json_each(p.talks) e ON e.value ->> 'id' = x.talk
 		WHERE x.recording = ?1 AND NOT x.reviewed

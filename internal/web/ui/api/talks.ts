@@ -44,8 +44,9 @@ export function saveProgram(stream: string, revision: number, talks: Talk[]): Pr
 }
 
 /** An empty ID finishes the current talk. */
-export function startTalk(stream: string, talk: string): Promise<Program> {
-  return call("PUT", `${base(stream)}/now`, { json: { talk }, patience });
+/** @param expect the talk that the page shows as current or next; the press fails if that is outdated */
+export function startTalk(stream: string, talk: string, expect?: string): Promise<Program> {
+  return call("PUT", `${base(stream)}/now${query({ expect })}`, { json: { talk }, patience });
 }
 
 export function readProgramFile(file: Blob, choices: Query<"readProgram">): Promise<ImportedProgram> {

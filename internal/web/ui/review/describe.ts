@@ -6,10 +6,10 @@ import "../words/review.ts";
 
 /** Returns a line for each refused talk that the replay may contain. */
 export function describeRefused({ refused }: Review): HTMLElement[] {
-  return refused.map(({ title, speakers, edge }) => {
+  return refused.map(({ title, speakers, edge, lifted }) => {
     const talk = title
       ? el("strong", { dir: "auto" }, [title, speakers].filter(Boolean).join(" · "))
       : text("strong", "review.unnamed");
-    return el("p", {}, text("span", `review.suspect.${edge}`), " ", talk);
+    return el("p", {}, text("span", lifted ? "review.lifted" : `review.suspect.${edge}`), " ", talk);
   });
 }

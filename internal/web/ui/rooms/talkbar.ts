@@ -62,7 +62,7 @@ export class TalkBar {
     this.nextStart = performance.now() + doubleClickTime;
     showFailure(this.failure, undefined);
     try {
-      this.showChanged(await startTalk(this.uuid, this.next));
+      this.showChanged(await startTalk(this.uuid, this.next, this.next));
       await this.prompt.refresh(true, this.roomName);
     } catch (error) {
       showFailure(this.failure, error);

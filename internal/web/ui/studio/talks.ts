@@ -57,18 +57,26 @@ const make: MakePanel = ({ uuid }) => {
     draw(result);
   }
 
-  const saver = (edited: Program) => (talks: Talk[]) => change(saveProgram(uuid, edited.revision, talks));
+  const saver = (edited: Program) => async (talks: Talk[]) => {
+    await change(saveProgram(uuid, edited.revision, talks));
+    // Only a press turns the recording back on, so clearing the running talk's mark starts it again.
+    const running = program?.now?.doNotRecord ? program.now.id : undefined;
+    const isMarked = (all: Talk[]) => all.find((talk) => talk.id === running)?.doNotRecord;
+    if (running && isMarked(edited.talks) && isMarked(talks) === false) await change(startTalk(uuid, running, running));
+  };
 
   /** Ignores the second half of a double click, which would skip a talk. */
-  async function start(talk: string): Promise<void> {
+  async function start(talk: string, expect?: string): Promise<void> {
     if (performance.now() < nextStart) return;
     nextStart = performance.now() + doubleClickTime;
-    await change(startTalk(uuid, talk));
+    await change(startTalk(uuid, talk, expect));
   }
 
   const current = el("dl", { class: "talk-current" });
-  const finish = button("talkedit.finish", { id: "finish-talk", class: "button" }, () => start(""));
-  const next = button("talkedit.next", { id: "next-talk", class: "button strong" }, (p) => start(p.next?.id ?? ""));
+  const finish = button("talkedit.finish", { id: "finish-talk", class: "button" }, (p) => start("", p.now?.id));
+  const next = button("talkedit.next", { id: "next-talk", class: "button strong" }, (p) =>
+    start(p.next?.id ?? "", p.next?.id),
+  );
   const practice = text("p", "talkedit.practice", { class: "hint talk-practice", hidden: true });
   const lineup = el("div", { "aria-live": "polite" }, current, practice);
   const bar = el("div", { id: "talk-bar", hidden: true }, lineup, finish, next);
