@@ -74,10 +74,12 @@ func TestLateCaptionsOfUnrecordedTalk(t *testing.T) {
 			history := r.transcript()
 			r.press("")
 			r.say("pause", 22)
-			for _, got := range []string{history, r.lastTrack("en")} {
-				if strings.Contains(got, "Early") != tt.kept || !strings.Contains(got, "Later") {
-					t.Errorf("%+v: got %s", tt, got)
-				}
+			if got := r.lastTrack("en"); strings.Contains(got, "Early") != tt.kept || !strings.Contains(got, "Later") {
+				t.Errorf("%+v: got %s", tt, got)
+			}
+			// The talk is next to the unrecorded one, so guests cannot go back in its text either.
+			if strings.Contains(history, "Early") || !strings.Contains(history, "Later") {
+				t.Errorf("%+v: guests read %s", tt, history)
 			}
 		}
 	})
@@ -115,9 +117,12 @@ func TestCaptionBacklog(t *testing.T) {
 			t.Errorf("first talk: %s", got)
 		}
 		for _, got := range []string{history, r.lastTrack("en")} {
-			if strings.Contains(got, "Confidential") || strings.Contains(got, "Conclusion") || !strings.Contains(got, "Public") {
+			if strings.Contains(got, "Confidential") || strings.Contains(got, "Conclusion") {
 				t.Errorf("got %s", got)
 			}
+		}
+		if got := r.lastTrack("en"); !strings.Contains(got, "Public") {
+			t.Errorf("third talk: %s", got)
 		}
 	})
 }
