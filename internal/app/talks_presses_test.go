@@ -52,23 +52,25 @@ func (r *talkRoom) goLive() {
 
 func TestRehearsalPressesArePractice(t *testing.T) {
 	for last, lineup := range map[string]string{"two": "two/secret", "secret": "secret/three", "": "/two"} {
-		runRadio(t, func(t *testing.T, node *radio) {
-			r := newRehearsedRoom(node)
-			var link struct{ Value struct{ Key string } }
-			r.call("PUT", shoalAPI+"/lives/"+r.uuid+"/control", "{}", &link)
-			r.call("POST", shoalAPI+"/control/"+link.Value.Key+"/next-talk", "", nil)
-			r.expectLineups("one/two", "/one")
-			r.press(last)
-			r.expectLineups(lineup, "/one")
+		t.Run("press "+last, func(t *testing.T) {
+			runRadio(t, func(t *testing.T, node *radio) {
+				r := newRehearsedRoom(node)
+				var link struct{ Value struct{ Key string } }
+				r.call("PUT", shoalAPI+"/lives/"+r.uuid+"/control", "{}", &link)
+				r.call("POST", shoalAPI+"/control/"+link.Value.Key+"/next-talk", "", nil)
+				r.expectLineups("one/two", "/one")
+				r.press(last)
+				r.expectLineups(lineup, "/one")
 
-			r.goLive()
-			r.expectLineups("/one", "/one")
-			r.press("one")
-			r.say("doors", 4)
-			r.say("one", 10)
-			r.end()
-			r.expect("private[doors] Talk one[doors one]")
-			r.expectLineups("/two", "/two")
+				r.goLive()
+				r.expectLineups("/one", "/one")
+				r.press("one")
+				r.say("doors", 4)
+				r.say("one", 10)
+				r.end()
+				r.expect("private[doors] Talk one[doors one]")
+				r.expectLineups("/two", "/two")
+			})
 		})
 	}
 }
@@ -76,53 +78,57 @@ func TestRehearsalPressesArePractice(t *testing.T) {
 // An outage leaves a talk running. Whoever speaks after the rehearsal must not continue it.
 func TestRehearsalPressFinishesInterruptedTalk(t *testing.T) {
 	for running, pressed := range map[string]string{"one": "secret", "secret": "three"} {
-		runRadio(t, func(t *testing.T, node *radio) {
-			r := newRehearsedRoom(node)
-			r.goLive()
-			r.press(running)
-			r.say("doors", 8)
-			r.source.Close(broadcast.Lost)
-			time.Sleep(5 * time.Minute)
-			r.source = r.connect(r.key, true)
-			r.say("rehearsal", 3)
-			if got := r.lineup("?preview=true"); !strings.HasPrefix(got, running+"/") {
-				t.Fatalf("after the outage, the studio shows %q", got)
-			}
-			r.press(pressed)
-			r.goLive()
-			r.say("speaker", 10)
-			r.end()
-			all := r.replays()
-			if last := all[len(all)-1]; !last.Private || !strings.Contains(r.original(last), "speaker") {
-				t.Errorf("after %s, the next speaker is not in a private replay: %+v", running, all)
-			}
+		t.Run(running, func(t *testing.T) {
+			runRadio(t, func(t *testing.T, node *radio) {
+				r := newRehearsedRoom(node)
+				r.goLive()
+				r.press(running)
+				r.say("doors", 8)
+				r.source.Close(broadcast.Lost)
+				time.Sleep(5 * time.Minute)
+				r.source = r.connect(r.key, true)
+				r.say("rehearsal", 3)
+				if got := r.lineup("?preview=true"); !strings.HasPrefix(got, running+"/") {
+					t.Fatalf("after the outage, the studio shows %q", got)
+				}
+				r.press(pressed)
+				r.goLive()
+				r.say("speaker", 10)
+				r.end()
+				all := r.replays()
+				if last := all[len(all)-1]; !last.Private || !strings.Contains(r.original(last), "speaker") {
+					t.Errorf("after %s, the next speaker is not in a private replay: %+v", running, all)
+				}
+			})
 		})
 	}
 }
 
 func TestDoublePressMakesNoClip(t *testing.T) {
 	for _, slip := range []string{"", "three"} {
-		runRadio(t, func(t *testing.T, node *radio) {
-			r := newTalkRoom(node)
-			r.save(1)
-			r.say("doors", 7)
-			r.press("one")
-			r.say("doors", 4)
-			r.say("one", 10)
-			r.press(slip)
-			r.say("between", 2) // into the next segment
-			r.press("two")
-			r.say("two", 12)
-			r.end()
-			all := r.replays()
-			var names []string
-			var length float64
-			for _, v := range all[1:] {
-				names, length = append(names, v.Name), length+v.Duration
-			}
-			if length += all[0].Duration; strings.Join(names, ", ") != "Talk one, Talk two" || length < 34.5 {
-				t.Errorf("after pressing %q by mistake, 35 s became %+v", slip, all)
-			}
+		t.Run("press "+slip, func(t *testing.T) {
+			runRadio(t, func(t *testing.T, node *radio) {
+				r := newTalkRoom(node)
+				r.save(1)
+				r.say("doors", 7)
+				r.press("one")
+				r.say("doors", 4)
+				r.say("one", 10)
+				r.press(slip)
+				r.say("between", 2) // into the next segment
+				r.press("two")
+				r.say("two", 12)
+				r.end()
+				all := r.replays()
+				var names []string
+				var length float64
+				for _, v := range all[1:] {
+					names, length = append(names, v.Name), length+v.Duration
+				}
+				if length += all[0].Duration; strings.Join(names, ", ") != "Talk one, Talk two" || length < 34.5 {
+					t.Errorf("after pressing %q by mistake, 35 s became %+v", slip, all)
+				}
+			})
 		})
 	}
 }

@@ -13,7 +13,7 @@ func TestDetailsHaveEveryRule(t *testing.T) {
 		field := details.Type().Field(i)
 		tag := field.Tag.Get("narrow")
 		hasRule := tag != "none" && !strings.HasPrefix(tag, "kind=")
-		if isDetail := !details.Field(i).IsNil(); isDetail != hasRule {
+		if isDetail := !details.Field(i).IsZero(); isDetail != hasRule {
 			t.Errorf("%s has the tag %q, but its presence in detailsOf is %v", field.Name, tag, isDetail)
 		}
 	}

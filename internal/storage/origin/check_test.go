@@ -81,7 +81,7 @@ func TestCheck(t *testing.T) {
 	title := OfDetails(second, "Talk", catalog.Public)
 	const (
 		restrict = `UPDATE video SET privacy = 3, access = 1 WHERE id = 3;`
-		refuse   = `INSERT INTO talk_program VALUES (1, 1, '[{"id": "x", "doNotRecord": true}]');`
+		refuse   = `INSERT INTO talk_program VALUES (1, 1, '[{"id": "x", "title": "Tides", "speakers": "", "doNotRecord": true}]');`
 		markLate = `INSERT INTO talk_mark VALUES (1, 1, 20, 'x', '', 1);`
 		closed   = `INSERT INTO audience_mark VALUES (1, 'a', 23, 1, '[]');`
 	)

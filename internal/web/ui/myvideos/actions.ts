@@ -1,15 +1,11 @@
 // Downloading, restricting and deleting several videos at once.
 import { ignoreFailure } from "../api/call.ts";
-import { type Privacy, privacy } from "../api/lives.ts";
 import { getMe } from "../api/session.ts";
 import { deleteVideo, type Video } from "../api/videos.ts";
-import { fillPrivacies } from "../choices.ts";
 import { confirmed } from "../confirm.ts";
-import { openDialog } from "../dialog.ts";
 import { el, find } from "../dom.ts";
 import { explain, showFailure } from "../failure.ts";
 import { number, say } from "../i18n.ts";
-import { changeOrAsk } from "../review/ask.ts";
 import { text } from "../studio/text.ts";
 import { BulkActions } from "./bulk.ts";
 import type { VideoFilter } from "./filter.ts";
@@ -28,9 +24,10 @@ export function startBulkActions(filter: VideoFilter, reload: () => Promise<void
     matching().then(download, (error) => showFailure(find("#failure"), error));
   });
   bulk.add("after.download", "bulk-download", download);
-  bulk.add("after.privacy", "bulk-privacy", (videos) => {
+  bulk.add("after.privacy", "bulk-privacy", async (videos) => {
+    const { askPrivacy } = await import("./privacy.ts");
     const pauses = videos.filter((video) => filter.isPause(video)).length;
-    askPrivacy(videos.length, pauses, (chosen) => apply(videos, (video) => changeOrAsk(video, { privacy: chosen })));
+    askPrivacy(videos.length, pauses, (change) => apply(videos, change));
   });
   const remove = bulk.add("video.delete", "bulk-delete", async (videos) => {
     const args = { n: number(videos.length) };
@@ -49,25 +46,6 @@ export function startBulkActions(filter: VideoFilter, reload: () => Promise<void
 async function download(videos: Video[]): Promise<void> {
   const { offerArchive } = await import("../afterwards/download.ts");
   return offerArchive(videos.map((video) => ({ id: video.id, privacy: video.privacy.id })));
-}
-
-function askPrivacy(count: number, pauses: number, apply: (chosen: Privacy) => unknown): void {
-  const select = el("select", { id: "bulk-privacy-choice" });
-  fillPrivacies(select, privacy.private, false);
-  const form = el(
-    "form",
-    { class: "form" },
-    text("p", "after.selected", {}, { n: number(count) }),
-    pauses > 0 && text("p", "after.privacy.pauses", { class: "notice" }, { n: number(pauses) }),
-    el("div", { class: "form-row" }, text("label", "video.privacy", { for: select.id }), select),
-    el("div", { class: "form-actions" }, text("button", "form.save", { type: "submit", class: "button strong" })),
-  );
-  form.addEventListener("submit", (event) => {
-    event.preventDefault();
-    form.closest("dialog")?.close();
-    apply(Number(select.value) as Privacy);
-  });
-  openDialog("privacy-dialog", { key: "after.privacy" }, form);
 }
 
 /** Changes one video at a time, and lists those that fail. */

@@ -1,8 +1,8 @@
 // Connects the parts of the timeline page to one draft.
 import { find } from "../dom.ts";
+import { reportOutage } from "../failure-notice.ts";
 import { day } from "../i18n.ts";
 import { whileSeen } from "../pages/common.ts";
-import { WaitingList } from "../review/list.ts";
 import { ApplyBar } from "./apply.ts";
 import { Days, loadLatest } from "./days.ts";
 import { Draft } from "./draft.ts";
@@ -54,13 +54,17 @@ export async function startEditor(ref: string): Promise<Draft> {
   document.addEventListener("shoal:language", draw);
   draft.select(linkedPiece(draft) ?? firstToCheck(draft));
 
-  const waiting = new WaitingList(
-    draft.timeline.stream,
-    () => find("#next-part").focus(),
-    () => void refresh(),
-  );
-  find("#refusals").after(waiting.root);
-  if (draft.timeline.talks.length > 0) waiting.start();
+  async function listWaiting(): Promise<void> {
+    const { WaitingList } = await import("../review/list.ts");
+    const waiting = new WaitingList(
+      draft.timeline.stream,
+      () => find("#next-part").focus(),
+      () => void refresh(),
+    );
+    find("#refusals").after(waiting.root);
+    waiting.start();
+  }
+  if (draft.timeline.talks.length > 0) listWaiting().catch(reportOutage);
 
   const isRecording = () => draft.timeline.parts.some((part) => part.locked === "recording");
   const followRecording = async () => {
