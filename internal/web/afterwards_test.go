@@ -300,6 +300,7 @@ func (r *endedRoom) tidyUp() {
 	r.audit("videos")
 	p.Do(`document.querySelector('[data-uuid="` + r.pause + `"] input').click()`)
 	p.Click("#bulk-privacy")
+	p.Wait(waitTimeout, visible("#bulk-privacy-choice"))
 	r.choose("#bulk-privacy-choice", "2")
 	submit(p, "#privacy-dialog form")
 	p.Wait(waitTimeout, contains("#bulk-result", "2 of 2"))
