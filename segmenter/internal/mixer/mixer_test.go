@@ -285,7 +285,8 @@ func TestInterpreterIsKeptUntilUnrecordedTalk(t *testing.T) {
 		})
 		time.Sleep(time.Second)
 		r.floor.send(3, frameDuration)
-		r.floor.isUnrecorded.Store(true)
+		// The interpreter is withheld from the last poll before the press, so the press is well inside a segment.
+		time.AfterFunc(2*pollInterval+frameDuration, func() { r.floor.isUnrecorded.Store(true) })
 		r.floor.send(3, frameDuration)
 	})
 	if got := checkSync(t, rec); got != "booth" {
