@@ -64,9 +64,9 @@ func (r *endedRoom) broadcast() {
 		},
 		{
 			"id": "b", "title": "Closed session", "speakers": "Night watch", "doNotRecord": true,
-			"start": now.Add(time.Hour), "end": now.Add(time.Hour),
+			"start": now.Add(time.Hour), "end": now.Add(2 * time.Hour),
 		},
-		{"id": "c", "title": closingTitle, "start": now.Add(2 * time.Hour), "end": now.Add(2 * time.Hour), "speakers": "Organizing team"},
+		{"id": "c", "title": closingTitle, "start": now.Add(2 * time.Hour), "end": now.Add(3 * time.Hour), "speakers": "Organizing team"},
 	}})
 	publisher := encoder.Publisher{URL: "rtmp://" + r.site.rtmp + "/live/" + room.key, Source: clip.get(r).Loop()}
 	var publishing sync.WaitGroup
