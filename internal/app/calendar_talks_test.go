@@ -13,6 +13,8 @@ func TestScheduledEndKeepsTalkUnrecorded(t *testing.T) {
 	runScheduled(t, calendar, func(s *scheduled) {
 		room := &talkRoom{radio: s.radio, uuid: s.uuid, api: s.api + "/talks"}
 		room.save(0, "secret")
+		s.skipTo(in2027(time.January, 1, 10, 58))
+		s.expect(true, "before the talk")
 		room.press("secret")
 		s.skipTo(in2027(time.January, 1, 10, 59))
 		s.expect(true, "during the talk")
@@ -22,6 +24,6 @@ func TestScheduledEndKeepsTalkUnrecorded(t *testing.T) {
 			s.expect(true, "after Go live")
 		}
 		room.end()
-		s.expectReplays(0)
+		s.expectReplays(1) // of the time before the talk
 	})
 }
