@@ -37,6 +37,7 @@ func TestTalkPages(t *testing.T) {
 	h.awaitTalks(v.UUID, title)
 	h.awaitRecorded(v.UUID, 1)
 	crew.press("#finish-talk")
+	h.publishWaiting(v.UUID, 1) // the third talk is not to be recorded
 	before := h.awaitTalks(v.UUID, title, second)[1]
 	crew.moveCutEarlier(before.UUID)
 	if after := h.awaitTalks(v.UUID, title, second)[1]; after.Duration <= before.Duration {
