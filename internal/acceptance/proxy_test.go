@@ -66,7 +66,12 @@ func TestBehindNginx(t *testing.T) {
 		t.Errorf("%v\n%s", err, a.node.Log())
 	}
 
-	res, err := client.Post("https://"+at+"/api/v1/videos/upload-resumable", "application/octet-stream", bytes.NewReader(make([]byte, 8<<20)))
+	chunk := bytes.NewReader(make([]byte, 8<<20))
+	upload, err := http.NewRequest(http.MethodPost, "https://"+at+"/api/v1/videos/upload-resumable", chunk)
+	assert.NoError(t, err)
+	upload.Header.Set("Content-Type", "application/octet-stream")
+	upload.Close = true // nginx closes the connection after an early reply, which can break the next request
+	res, err := client.Do(upload)
 	assert.NoError(t, err)
 	_ = res.Body.Close()
 	if res.StatusCode != http.StatusUnauthorized { // from the node, so nginx did not limit the size
