@@ -20,10 +20,8 @@ import (
 	"shoal/internal/testkit/testenv"
 )
 
-// countSockets makes a page count its WebSockets, and their messages in both directions. Without
-// WebSocketStream, which only Chromium has, all of them use this class.
+// countSockets makes a page count its WebSockets, and their messages in both directions.
 const countSockets = `window.sockets = 0, window.socketMessages = 0;
-	delete window.WebSocketStream;
 	window.WebSocket = class extends WebSocket {
 		constructor(...args) {
 			super(...args);
@@ -159,8 +157,7 @@ func TestPushedState(t *testing.T) {
 func checkWithoutSockets(h *site, p *browser.Page) {
 	stage, in := h.createLive("Stage", nil)
 	workshop, _ := h.createLive("Workshop", nil)
-	p.AddInitScript(`delete window.WebSocketStream;
-		window.WebSocket = class extends WebSocket { constructor() { super('ws://' + location.host + '/healthz') } }`)
+	p.AddInitScript(`window.WebSocket = class extends WebSocket { constructor() { super('ws://' + location.host + '/healthz') } }`)
 	p.Goto(insecure(h.node.URL("/w/" + stage.UUID)))
 	p.Wait(waitTimeout, playerPhaseIs("waiting"))
 	runPublisher(h.T, &encoder.Publisher{URL: in.address(), Source: clip(h.T, "25 small").Loop()})

@@ -231,7 +231,7 @@ func checkFailoverWithoutHLS(t *testing.T, c *cluster, p *browser.Page) {
 	awaitFrames(p, 4*paintedFrameRate) // more than the buffer holds
 
 	// Once WebSockets fail too, only a page from another node can play.
-	p.Do(`window.WebSocket = window.WebSocketStream = function () { throw new Error('blocked') }`)
+	p.Do(`window.WebSocket = function () { throw new Error('blocked') }`)
 	p.Press("a")
 	p.Wait(waitTimeout, fmt.Sprintf(`location.host !== %q && %s`, home.HTTP, playsAnything))
 }

@@ -58,8 +58,10 @@ function openWebSocket({ url }: Endpoint, flags: Flags, early: Early["push"]): W
   // The default windows throttle distant viewers, and an idle timeout would make each of them send keep-alives.
   // The windows must be at least preloadCredit in relay/moq.
   const config = { maxData: 8n << 20n, maxStreamDataUni: 4n << 20n, maxIdleTimeout: 0n };
-  const socket = early?.socket as ConstructorParameters<typeof Session>[0] | undefined;
-  const session = new Session(socket ?? sessionUrl(url, flags), { protocols: [socketProtocol], config });
+  // Given a URL, the library would use WebSocketStream. That crashes a tab of Chromium 156 if the connection drops
+  // during a write.
+  const socket = early?.socket ?? new WebSocket(sessionUrl(url, flags).href.replace(/^http/, "ws"), socketProtocol);
+  const session = new Session(socket as ConstructorParameters<typeof Session>[0], { config });
   if (early) for (const message of early.messages) early.socket.onmessage?.(message);
   return session;
 }
