@@ -15,6 +15,7 @@ import (
 	"github.com/chromedp/cdproto/browser"
 	"github.com/chromedp/cdproto/cdp"
 	"github.com/chromedp/cdproto/emulation"
+	"github.com/chromedp/cdproto/inspector"
 	"github.com/chromedp/cdproto/log"
 	"github.com/chromedp/cdproto/network"
 	"github.com/chromedp/cdproto/page"
@@ -366,6 +367,9 @@ func (p *Page) handleEvent(event any) {
 	switch e := event.(type) {
 	case *runtime.EventExecutionContextCreated:
 		p.recordContext(e.Context)
+	case *inspector.EventTargetCrashed:
+		p.recordError("the tab crashed")
+		go p.closeTab() // its actions would never end
 	case *runtime.EventExceptionThrown:
 		p.recordError("exception: " + exceptionText(e.ExceptionDetails))
 	case *runtime.EventConsoleAPICalled:
