@@ -3,6 +3,7 @@
 package simulation_test
 
 import (
+	"context"
 	"crypto/rand"
 	"fmt"
 	"net/http"
@@ -345,11 +346,13 @@ func (e *event) applyStorageLimit(st step) {
 		return
 	}
 	e.oracle.limitedAt = forever
-	// Each new replay makes the board check the limit. Ages count from the first check.
+	// Ages count from the first check, so it takes two. They are a minute apart, unless a replay is created.
 	e.startRecordedTalk(st)
 	e.startRecordedTalk(st)
 	oldest := replays[len(replays)-1].UUID
-	err := assert.Await(e.deadline(), "the limit has deleted a replay", func() error {
+	ctx, cancel := context.WithTimeout(e.t.Context(), time.Minute+settleTimeout)
+	defer cancel()
+	err := assert.Await(ctx, "the limit has deleted a replay", func() error {
 		if slices.ContainsFunc(e.list(e.board), func(v video) bool { return v.UUID == oldest }) {
 			return fmt.Errorf("%s still exists", oldest)
 		}
