@@ -19,11 +19,12 @@ func (m *Mirrors) Operations() []api.Operation {
 			Summary: "Get the policy for which instances can mirror local videos.",
 		}, m.getMirrorRules),
 		api.Handle(api.Operation{
-			ID:      "setMirrorRules",
-			Method:  "PUT",
-			Path:    "/federation/mirrors",
-			Access:  api.Admin,
-			Summary: "Set which instances can mirror local videos. Mirrors on any other instance are no longer used.",
+			ID:       "setMirrorRules",
+			Method:   "PUT",
+			Path:     "/federation/mirrors",
+			Access:   api.Admin,
+			Resource: api.Table("mirror_rules", "accept hosts"),
+			Summary:  "Set which instances can mirror local videos. Mirrors on any other instance are no longer used.",
 		}, m.putMirrorRules),
 	}
 }

@@ -23,11 +23,12 @@ import (
 func (a *API) abuseOperations() []api.Operation {
 	return []api.Operation{
 		handle(api.Operation{
-			ID:      "listAbuses",
-			Method:  "GET",
-			Path:    "/abuses",
-			Access:  api.Moderator,
-			Summary: "List abuse reports.",
+			ID:       "listAbuses",
+			Method:   "GET",
+			Path:     "/abuses",
+			Access:   api.Moderator,
+			Resource: reportsResource,
+			Summary:  "List abuse reports.",
 		}, a.getAbuses),
 		handle(api.Operation{
 			ID:      "reportAbuse",
@@ -37,12 +38,13 @@ func (a *API) abuseOperations() []api.Operation {
 			Summary: "Report a video, a comment or an account to the moderators.",
 		}, a.postAbuse),
 		handle(api.Operation{
-			ID:      "updateAbuse",
-			Method:  "PUT",
-			Path:    "/abuses/{id}",
-			Subject: reportSubject,
-			Access:  api.Moderator,
-			Summary: "Update a report's state or moderation comment.",
+			ID:       "updateAbuse",
+			Method:   "PUT",
+			Path:     "/abuses/{id}",
+			Subject:  reportSubject,
+			Access:   api.Moderator,
+			Resource: reportsResource,
+			Summary:  "Update a report's state or moderation comment.",
 		}, a.putAbuse),
 		handle(api.Operation{
 			ID:      "deleteAbuse",

@@ -20,11 +20,12 @@ func (a *API) adminOperations() []api.Operation {
 			Summary: "Get the instance's settings.",
 		}, a.getSettings),
 		handle(api.Operation{
-			ID:      "updateSettings",
-			Method:  "PUT",
-			Path:    "/settings",
-			Access:  api.Admin,
-			Summary: "Replace all instance settings.",
+			ID:       "updateSettings",
+			Method:   "PUT",
+			Path:     "/settings",
+			Access:   api.Admin,
+			Resource: settingsResource,
+			Summary:  "Replace all instance settings.",
 		}, a.putSettings),
 		handle(api.Operation{
 			ID:      "setUp",

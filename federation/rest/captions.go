@@ -21,19 +21,21 @@ const typeVTT = "text/vtt"
 func (a *API) captionOperations() []api.Operation {
 	return []api.Operation{
 		handle(api.Operation{
-			ID:      "listCaptions",
-			Method:  "GET",
-			Path:    "/videos/{id}/captions",
-			Subject: api.VideoSubject,
-			Summary: "List a video's captions.",
+			ID:       "listCaptions",
+			Method:   "GET",
+			Path:     "/videos/{id}/captions",
+			Subject:  api.VideoSubject,
+			Resource: captionsResource,
+			Summary:  "List a video's captions.",
 		}, a.getCaptions),
 		{
-			ID:      "putCaption",
-			Method:  "PUT",
-			Path:    "/videos/{id}/captions/{language}",
-			Subject: api.VideoSubject,
-			Access:  api.Owner,
-			Status:  http.StatusNoContent,
+			ID:       "putCaption",
+			Method:   "PUT",
+			Path:     "/videos/{id}/captions/{language}",
+			Subject:  api.VideoSubject,
+			Access:   api.Owner,
+			Status:   http.StatusNoContent,
+			Resource: captionsResource,
 			Summary: "Add or replace captions for a language. " +
 				"Send WebVTT or SubRip as the multipart field captionfile or as the request body.",
 			Run: rawHandler(a.putCaption),

@@ -15,11 +15,12 @@ func (a *API) meOperations() []api.Operation {
 	return []api.Operation{
 		handle(api.Operation{ID: "getMe", Method: "GET", Path: "/users/me", Access: api.User, Summary: "Get the current user."}, a.getMe),
 		handle(api.Operation{
-			ID:      "updateMe",
-			Method:  "PUT",
-			Path:    "/users/me",
-			Access:  api.User,
-			Summary: "Update your account. Changing the password logs out all other sessions.",
+			ID:       "updateMe",
+			Method:   "PUT",
+			Path:     "/users/me",
+			Access:   api.User,
+			Resource: meResource,
+			Summary:  "Update your account. Changing the password logs out all other sessions.",
 		}, a.putMe),
 		handle(api.Operation{
 			ID:      "listMyVideos",

@@ -76,11 +76,12 @@ func (a *API) moderationOperations() []api.Operation {
 			Summary: "Get the registration and instance approval policies.",
 		}, a.getRules),
 		handle(api.Operation{
-			ID:      "setModerationRules",
-			Method:  "PUT",
-			Path:    "/moderation/rules",
-			Access:  api.Admin,
-			Summary: "Set the registration and instance approval policies.",
+			ID:       "setModerationRules",
+			Method:   "PUT",
+			Path:     "/moderation/rules",
+			Access:   api.Admin,
+			Resource: api.Table("moderation_rules", "body"),
+			Summary:  "Set the registration and instance approval policies.",
 		}, a.putRules),
 		handle(api.Operation{
 			ID:      "listWaitingHosts",

@@ -46,11 +46,12 @@ func (a *API) notificationOperations() []api.Operation {
 			Summary: "Mark all notifications as read.",
 		}, a.postReadAll),
 		handle(api.Operation{
-			ID:      "updateNotificationSettings",
-			Method:  "PUT",
-			Path:    "/users/me/notification-settings",
-			Access:  api.User,
-			Summary: "Update your web notification settings. Email notifications are not supported.",
+			ID:       "updateNotificationSettings",
+			Method:   "PUT",
+			Path:     "/users/me/notification-settings",
+			Access:   api.User,
+			Resource: meResource,
+			Summary:  "Update your web notification settings. Email notifications are not supported.",
 		}, a.putNotificationSettings),
 	}
 }

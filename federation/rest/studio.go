@@ -53,13 +53,14 @@ func (a *API) studioOperations() []api.Operation {
 			Summary: "Reset the stream key and disconnect any encoder that uses the old one.",
 		}, a.postKey),
 		handle(api.Operation{
-			ID:      "putPoster",
-			Method:  "PUT",
-			Path:    "/videos/{id}/poster",
-			Subject: api.VideoSubject,
-			Access:  api.Owner,
-			Images:  true,
-			Summary: "Set a video's thumbnail.",
+			ID:       "putPoster",
+			Method:   "PUT",
+			Path:     "/videos/{id}/poster",
+			Subject:  api.VideoSubject,
+			Access:   api.Owner,
+			Images:   true,
+			Resource: api.VideoResource,
+			Summary:  "Set a video's thumbnail.",
 		}, a.putPoster),
 	}
 }

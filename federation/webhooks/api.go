@@ -58,11 +58,12 @@ func (s *Store) Operations() []api.Operation {
 	const itemPath = "/webhooks/{webhook}"
 	return []api.Operation{
 		api.Handle(api.Operation{
-			ID:      "listWebhooks",
-			Method:  "GET",
-			Path:    "/webhooks",
-			Access:  api.Admin,
-			Summary: "List webhooks and their latest deliveries.",
+			ID:       "listWebhooks",
+			Method:   "GET",
+			Path:     "/webhooks",
+			Access:   api.Admin,
+			Resource: resource,
+			Summary:  "List webhooks and their latest deliveries.",
 		}, s.listWebhooks),
 		api.Handle(api.Operation{ID: "createWebhook", Method: "POST", Path: "/webhooks", Access: api.Admin, Summary: "Add a webhook."},
 			func(c *api.Call, _ *api.None, b *newWebhook) (webhookSecret, error) {
@@ -75,11 +76,12 @@ func (s *Store) Operations() []api.Operation {
 				return webhookSecret{id, secret}, s.recordAuthor(c, id, before)
 			}),
 		api.Handle(api.Operation{
-			ID:      "updateWebhook",
-			Method:  "PUT",
-			Path:    itemPath,
-			Access:  api.Admin,
-			Summary: "Change a webhook. Omitted fields keep their value.",
+			ID:       "updateWebhook",
+			Method:   "PUT",
+			Path:     itemPath,
+			Access:   api.Admin,
+			Resource: resource,
+			Summary:  "Change a webhook. Omitted fields keep their value.",
 		}, func(c *api.Call, _ *api.None, b *webhookChange) (api.None, error) {
 			change := Change{Name: b.Name, URL: b.URL, Enabled: b.Enabled}
 			if b.Events != nil {
@@ -158,3 +160,6 @@ func asFieldError(err error) error {
 	}
 	return err
 }
+
+// resource has all webhooks, because clients read them as one list.
+var resource = api.Table("webhook", "id name url events enabled")

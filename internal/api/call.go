@@ -41,7 +41,8 @@ type Call struct {
 	AuditTarget, AuditText string // see Audit
 	State                  any    // see Options.NewState
 
-	readOnly bool // the caller has a read-only API token
+	readOnly bool   // the caller has a read-only API token
+	revision string // of the resource that a GET returns; "" for none
 }
 
 // Grant is the media token that gives the caller access to a video that is not public. A media
@@ -76,22 +77,55 @@ func (s *Server) serve(op *Operation, w http.ResponseWriter, r *http.Request, us
 	if err != nil {
 		return err
 	}
+	if !c.isChange() {
+		return c.serveRead()
+	}
+	if err := c.admit(); err != nil {
+		return err
+	}
+	if c.User != nil {
+		release := c.requireAccess(login)
+		defer release()
+	}
+	if c.HasRevision() {
+		release, err := c.requireRevision()
+		if err != nil {
+			return err
+		}
+		defer release()
+	}
+	return op.Run(c)
+}
+
+// admit identifies the caller, checks their access, and loads the operation's Subject.
+func (c *Call) admit() error {
 	if err := c.authenticate(); err != nil {
 		return err
 	}
 	if err := c.authorize(); err != nil {
 		return err
 	}
-	if op.Subject != nil && op.Subject.Load != nil {
-		if err := op.Subject.Load(c, r.PathValue("id")); err != nil {
+	if c.Op.Subject == nil || c.Op.Subject.Load == nil {
+		return nil
+	}
+	return c.Op.Subject.Load(c, c.Request.PathValue("id"))
+}
+
+// serveRead runs a GET or HEAD request.
+func (c *Call) serveRead() error {
+	if err := c.admit(); err != nil {
+		return err
+	}
+	if err := c.loadRevision(); err != nil {
+		return err
+	}
+	// The reply may show the caller or the Subject, which must not be older than the revision.
+	if c.revision != "" {
+		if err := c.admit(); err != nil {
 			return err
 		}
 	}
-	if c.User != nil && c.isChange() {
-		release := c.requireAccess(login)
-		defer release()
-	}
-	return op.Run(c)
+	return c.Op.Run(c)
 }
 
 // checkVersion returns state.ErrNotYet if the operation needs a newer set of Raft commands
@@ -164,6 +198,9 @@ func (c *Call) send(body []byte, cacheControl, contentType string) error {
 	h := c.Writer.Header()
 	h.Set("Content-Type", cmp.Or(contentType, c.Op.ReplyType))
 	h.Set("Cache-Control", cacheControl)
+	if c.revision != "" {
+		h.Set("Etag", `"`+c.revision+`"`)
+	}
 	if !strings.Contains(cacheControl, "no-store") {
 		h.Add("Vary", "Authorization, Cookie, Host")
 		sum := sha256.Sum256(body)

@@ -5,6 +5,7 @@ package api
 const (
 	CodeAdminRequired    = "admin_required"
 	CodeAlreadySetUp     = "already_set_up"
+	CodeEditConflict     = "edit_conflict"
 	CodeInvalidImage     = "invalid_image"
 	CodeInvalidToken     = "invalid_token" // RFC 6750, section 3.1
 	CodePasswordRequired = "video_requires_password"

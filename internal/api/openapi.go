@@ -137,6 +137,14 @@ func describeParameters(o *Operation, gen *schema.Generator) []any {
 	if o.Query != nil {
 		parameters = append(parameters, gen.Parameters(o.Query)...)
 	}
+	if o.Resource != nil && o.Method != http.MethodGet {
+		parameters = append(parameters, schema.Object{
+			"name":        "If-Match",
+			"in":          "header",
+			"schema":      schema.Object{"type": "string"},
+			"description": "The ETag of the GET on which the change is based. The request fails with 412 if that is outdated.",
+		})
+	}
 	if o.Subject == VideoSubject || o.Subject == LiveSubject {
 		parameters = append(parameters, schema.Object{
 			"name":        HeaderVideoPassword,
@@ -158,6 +166,12 @@ func describeResponses(o *Operation, gen *schema.Generator) schema.Object {
 	success := schema.Object{"description": http.StatusText(o.Status)}
 	if o.Reply != nil {
 		success["content"] = replyContent(o, gen)
+	}
+	if o.Resource != nil && o.Method == http.MethodGet {
+		success["headers"] = schema.Object{"ETag": schema.Object{
+			"schema":      schema.Object{"type": "string"},
+			"description": "For a caller who may edit the resource: its revision, for If-Match.",
+		}}
 	}
 	responses := schema.Object{strconv.Itoa(o.Status): success}
 	problem := schema.Object{"$ref": "#/components/responses/Problem"}

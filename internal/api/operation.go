@@ -80,6 +80,9 @@ type Operation struct {
 	Grant *string
 	// Setting is also set only if the operation saves a setting. A test checks that it is declared.
 	Setting *StoredSetting
+	// Resource is what the operation edits, or what a GET shows of it. That of a PUT also applies to
+	// the GET and DELETE on its path. A test checks that every PUT has one.
+	Resource Resource
 	// Since is the version of the set of Raft commands that the operation needs, such as
 	// state.CommandSet050, or 0 for any. During a rolling upgrade, until every node supports that
 	// version, Handle and HandleJSON return state.ErrNotYet instead of calling the handler. A

@@ -56,14 +56,15 @@ type Server struct {
 
 	publicOrigin Origin // zero to use each request's Host
 	operations   []Operation
-	mux          *http.ServeMux // all routes except those of livesMux
-	livesMux     *http.ServeMux // routes below livesPrefix
+	resources    map[string]Resource // by the path of the PUT that edits each
+	mux          *http.ServeMux      // all routes except those of livesMux
+	livesMux     *http.ServeMux      // routes below livesPrefix
 }
 
 // New returns a Server without operations. It fails if the public URL is invalid.
 func New(o Options) (s *Server, err error) {
 	s = &Server{
-		Options: o, Now: time.Now, mux: http.NewServeMux(), livesMux: http.NewServeMux(),
+		Options: o, Now: time.Now, mux: http.NewServeMux(), livesMux: http.NewServeMux(), resources: map[string]Resource{},
 		Images: NewSlots(maxImageBodies, "The server is busy processing other images. Try again in a moment."),
 	}
 	if o.PublicURL != "" {
@@ -73,7 +74,7 @@ func New(o Options) (s *Server, err error) {
 	}
 	s.mux.HandleFunc("/", s.notFound)
 	s.livesMux.HandleFunc("/", s.notFound)
-	s.Document = sync.OnceValues(func() ([]byte, error) { return OpenAPIDocument(s.operations, o.Version) })
+	s.Document = sync.OnceValues(func() ([]byte, error) { return OpenAPIDocument(s.Operations(), o.Version) })
 	return s, nil
 }
 
@@ -81,6 +82,9 @@ func New(o Options) (s *Server, err error) {
 func (s *Server) Add(ops ...Operation) {
 	for _, op := range ops {
 		s.operations = append(s.operations, op)
+		if op.Method == http.MethodPut {
+			s.resources[op.Path] = op.Resource
+		}
 		s.muxOf(op.Path).Handle(op.Method+" "+op.Path, s.handler(&op))
 	}
 }
@@ -99,8 +103,14 @@ func (s *Server) Mount(features ...Routes) {
 	}
 }
 
-// Operations returns the operations that were added, in order.
-func (s *Server) Operations() []Operation { return s.operations }
+// Operations returns the operations that were added, in order, each with its Resource.
+func (s *Server) Operations() []Operation {
+	all := slices.Clone(s.operations)
+	for i := range all {
+		all[i].Resource = s.resourceOf(&all[i])
+	}
+	return all
+}
 
 // livesPrefix is the path prefix of the live stream routes, which need a ServeMux of their own. The
 // patterns "/videos/live/{id}" and "/videos/{id}/token" both match "/videos/live/token", and a

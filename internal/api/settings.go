@@ -85,7 +85,7 @@ func (s Setting[In, Stored, Out]) Operations() []Operation {
 	path, id := "/lives/{id}/"+s.Name, strings.ToUpper(s.Name[:1])+s.Name[1:]+"Setting"
 	put := Operation{ID: "put" + id, Method: "PUT", Path: path, Summary: "Set a stream's " + s.Summary + ".", Grant: &s.Grant}
 	put.Setting = &StoredSetting{Name: s.Name, Type: reflect.TypeFor[Stored]()}
-	put.Since = s.Since
+	put.Since, put.Resource = s.Since, StreamSettingResource(s.Name)
 	if s.AdminOnly {
 		put.Access = Admin
 	}

@@ -41,7 +41,7 @@ func (s SiteSetting[In, Stored, Out]) Operations() []Operation {
 	put := describe("PUT", "Set")
 	put.Grant = &s.Grant
 	put.Setting = &StoredSetting{Name: s.Name, Type: reflect.TypeFor[Stored](), IsSiteWide: true}
-	put.Since = s.Since
+	put.Since, put.Resource = s.Since, SiteSettingResource(s.Name)
 	return []Operation{
 		Handle(describe("GET", "Get"), s.get),
 		Handle(put, s.put),

@@ -54,6 +54,11 @@ func New(p state.Proposer, r state.Reader) *Catalog {
 // remain valid for as long as the index is unchanged.
 func (c *Catalog) Index() uint64 { return c.reader.Index() }
 
+// Read implements state.Reader.
+func (c *Catalog) Read(ctx context.Context, f func(state.Querier) error) error {
+	return c.reader.Read(ctx, f)
+}
+
 // readCached is like state.Get, but caches the result under key until the state changes.
 func readCached[K comparable, T any](
 	ctx context.Context,

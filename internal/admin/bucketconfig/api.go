@@ -72,6 +72,7 @@ func (s *Service) Operations() []api.Operation {
 	// An older node would neither upload its recordings nor delete those of deleted videos.
 	// So the operation is available only once all nodes run release 0.5.0 or later.
 	put.Since = state.CommandSet050
+	put.Resource = api.SiteSettingResource(settingName)
 	return []api.Operation{
 		api.Handle(op("getBucket", "GET", "", "Get the S3 bucket, without its keys."), s.get),
 		api.Handle(op("testBucket", "POST", "/test", "Test a change of the S3 bucket without saving it."), s.test),

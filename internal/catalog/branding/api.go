@@ -27,12 +27,13 @@ func (l LogoRoutes) Operations() []api.Operation {
 	return []api.Operation{
 		api.Handle(api.Operation{ID: "getLogo", Method: "GET", Path: path, Access: api.Admin, Summary: "Get the instance's logo."}, l.get),
 		api.Handle(api.Operation{
-			ID:      "putLogo",
-			Method:  "PUT",
-			Path:    path,
-			Access:  api.Admin,
-			Images:  true,
-			Summary: "Set the instance's logo.",
+			ID:       "putLogo",
+			Method:   "PUT",
+			Path:     path,
+			Access:   api.Admin,
+			Images:   true,
+			Resource: api.SiteSettingResource(LogoSetting),
+			Summary:  "Set the instance's logo.",
 		}, l.put),
 		api.Handle(api.Operation{ID: "deleteLogo", Method: "DELETE", Path: path, Access: api.Admin, Summary: "Remove the instance's logo."},
 			func(c *api.Call, _, _ *api.None) (api.None, error) {

@@ -56,11 +56,12 @@ func (s *Store) Operations(throttle func(*api.Call) error) []api.Operation {
 	const itemPath = "/plugins/{name}"
 	return []api.Operation{
 		api.Handle(api.Operation{
-			ID:      "listPlugins",
-			Method:  "GET",
-			Path:    "/plugins",
-			Access:  api.Admin,
-			Summary: "List the installed plugins and themes.",
+			ID:       "listPlugins",
+			Method:   "GET",
+			Path:     "/plugins",
+			Access:   api.Admin,
+			Resource: pluginsResource,
+			Summary:  "List the installed plugins and themes.",
 		}, s.listPlugins),
 		{
 			ID:        "installPlugin",
@@ -76,20 +77,22 @@ func (s *Store) Operations(throttle func(*api.Call) error) []api.Operation {
 			Run:       s.installPlugin,
 		},
 		api.Handle(api.Operation{
-			ID:      "updatePlugin",
-			Method:  "PUT",
-			Path:    itemPath,
-			Access:  api.Admin,
-			Summary: "Enable or disable a plugin. Enabling a theme disables the others.",
+			ID:       "updatePlugin",
+			Method:   "PUT",
+			Path:     itemPath,
+			Access:   api.Admin,
+			Resource: pluginsResource,
+			Summary:  "Enable or disable a plugin. Enabling a theme disables the others.",
 		}, func(c *api.Call, _ *api.None, b *pluginChange) (api.None, error) {
 			return api.None{}, s.Configure(c.Context(), pluginName(c), &b.Enabled, nil) // nil keeps the settings
 		}),
 		api.HandleJSON(api.Operation{
-			ID:      "configurePlugin",
-			Method:  "PUT",
-			Path:    itemPath + "/settings",
-			Access:  api.Admin,
-			Summary: "Replace a plugin's settings with a JSON object of keys and values.",
+			ID:       "configurePlugin",
+			Method:   "PUT",
+			Path:     itemPath + "/settings",
+			Access:   api.Admin,
+			Resource: pluginsResource,
+			Summary:  "Replace a plugin's settings with a JSON object of keys and values.",
 		}, api.MaxAnonymousTextBytes, s.configurePlugin),
 		api.Handle(api.Operation{
 			ID:      "removePlugin",
@@ -101,20 +104,22 @@ func (s *Store) Operations(throttle func(*api.Call) error) []api.Operation {
 			return api.None{}, s.Remove(c.Context(), pluginName(c))
 		}),
 		api.Handle(api.Operation{
-			ID:      "getVideoPlugins",
-			Method:  "GET",
-			Path:    "/videos/{id}/plugins",
-			Subject: api.VideoSubject,
-			CORS:    true,
-			Summary: "List the enabled plugins with their data for a video.",
+			ID:       "getVideoPlugins",
+			Method:   "GET",
+			Path:     "/videos/{id}/plugins",
+			Subject:  api.VideoSubject,
+			CORS:     true,
+			Resource: dataResource,
+			Summary:  "List the enabled plugins with their data for a video.",
 		}, s.getVideoPlugins),
 		api.HandleJSON(api.Operation{
-			ID:      "putPluginData",
-			Method:  "PUT",
-			Path:    "/videos/{id}/plugins/{name}",
-			Subject: api.VideoSubject,
-			Access:  api.Owner,
-			Summary: "Replace a plugin's data for a video with any JSON value. Null deletes it.",
+			ID:       "putPluginData",
+			Method:   "PUT",
+			Path:     "/videos/{id}/plugins/{name}",
+			Subject:  api.VideoSubject,
+			Access:   api.Owner,
+			Resource: dataResource,
+			Summary:  "Replace a plugin's data for a video with any JSON value. Null deletes it.",
 		}, MaxDataSize, func(c *api.Call, body json.RawMessage) error {
 			if err := throttle(c); err != nil {
 				return err
@@ -225,4 +230,11 @@ func (s *Store) Stylesheets(ctx context.Context) (paths []string) {
 		}
 	}
 	return paths
+}
+
+// pluginsResource has all plugins, because clients read them as one list.
+var pluginsResource = api.Table("plugin", "name enabled settings")
+
+func dataResource(c *api.Call) []api.Rows {
+	return []api.Rows{{Table: "plugin_data", Columns: "plugin value", Where: "video_id", Value: c.Video.ID}}
 }

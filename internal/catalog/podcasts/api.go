@@ -20,12 +20,13 @@ func (s *Store) Operations() []api.Operation {
 			Summary: "Get a channel's podcast settings.",
 		}, s.getPodcast),
 		api.Handle(api.Operation{
-			ID:      "updatePodcast",
-			Method:  "PUT",
-			Path:    path,
-			Subject: api.ChannelSubject,
-			Access:  api.Owner,
-			Summary: "Set a channel's podcast settings.",
+			ID:       "updatePodcast",
+			Method:   "PUT",
+			Path:     path,
+			Subject:  api.ChannelSubject,
+			Access:   api.Owner,
+			Resource: resource,
+			Summary:  "Set a channel's podcast settings.",
 		}, s.putPodcast),
 	}
 }
@@ -74,4 +75,11 @@ func (s *Store) putPodcast(c *api.Call, _ *api.None, b *podcastChange) (api.None
 		err = api.Invalid("ownerEmail", "must be empty or an address such as name@example.org")
 	}
 	return api.None{}, err
+}
+
+func resource(c *api.Call) []api.Rows {
+	return []api.Rows{
+		{Table: "podcast", Columns: "category subcategory audio_only", Where: "channel_id", Value: c.Channel.ID},
+		{Table: "podcast_owner", Columns: "email", Where: "channel_id", Value: c.Channel.ID},
+	}
 }

@@ -17,14 +17,15 @@ import (
 // stored in catalog.Settings.
 const Auto catalog.Sharing = "auto"
 
-const settingName = "sharing"
+// SettingName is the name of the site setting.
+const SettingName = "sharing"
 
 type setting struct {
 	WhenFilling bool `json:"whenFilling" narrow:"prefer=false"`
 }
 
 // Declaration declares which values of the setting are narrower.
-var Declaration = siteconfig.Declare[setting](settingName)
+var Declaration = siteconfig.Declare[setting](SettingName)
 
 // Store reads and changes the sharing mode. It is safe for concurrent use.
 type Store struct {
@@ -35,7 +36,7 @@ type Store struct {
 
 // New returns a Store. If config is nil, the mode is never Auto.
 func New(c *catalog.Catalog, config *siteconfig.Store) *Store {
-	return &Store{catalog: c, config: config, stored: siteconfig.Cached[setting](config, settingName)}
+	return &Store{catalog: c, config: config, stored: siteconfig.Cached[setting](config, SettingName)}
 }
 
 // Mode returns the sharing mode, or catalog.SharingOff if it cannot be read.
@@ -72,7 +73,7 @@ func (s *Store) UpdateSettings(ctx context.Context, settings catalog.Settings) e
 	if isAuto == s.whenFilling(ctx) {
 		return nil
 	}
-	return s.config.Set(ctx, settingName, setting{WhenFilling: isAuto})
+	return s.config.Set(ctx, SettingName, setting{WhenFilling: isAuto})
 }
 
 // SetDefault chooses Auto for a site that has not been used yet.
@@ -98,5 +99,5 @@ func (s *Store) SetDefault(ctx context.Context) error {
 	if !isNew {
 		return nil
 	}
-	return s.config.Set(ctx, settingName, setting{WhenFilling: true})
+	return s.config.Set(ctx, SettingName, setting{WhenFilling: true})
 }

@@ -56,6 +56,7 @@ func (s *Service) Operations() []api.Operation {
 	}
 	put := op("putStreamCalendar", "PUT", "", "Make a stream go live and end by itself. It rehearses at all other times.")
 	put.Since = state.CommandSet050 // an older node would never end the broadcast
+	put.Resource = api.StreamSettingResource(settingName)
 	return []api.Operation{
 		api.Handle(op("getStreamCalendar", "GET", "", "Get the times at which a stream goes live and ends by itself."), s.get),
 		api.HandleChecked(put, s.checkPut, withRetries(s.put)),

@@ -18,13 +18,14 @@ type eventName struct {
 func (r Routes) Operations() []api.Operation {
 	return []api.Operation{
 		api.Handle(api.Operation{
-			ID:      "putEventName",
-			Method:  "PUT",
-			Path:    "/videos/{id}/event-name",
-			Subject: api.VideoSubject,
-			Access:  api.Owner,
-			Since:   state.CommandSet070,
-			Summary: "Name the event that a room's program or a talk's replay belongs to.",
+			ID:       "putEventName",
+			Method:   "PUT",
+			Path:     "/videos/{id}/event-name",
+			Subject:  api.VideoSubject,
+			Access:   api.Owner,
+			Since:    state.CommandSet070,
+			Resource: api.VideoResource,
+			Summary:  "Name the event that a room's program or a talk's replay belongs to.",
 		}, r.put),
 	}
 }

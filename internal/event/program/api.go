@@ -85,7 +85,7 @@ func NewRoutes(o Options) *Routes {
 }
 
 type programChange struct {
-	Revision int64      `json:"revision" doc:"The revision that was edited; 0 for a new program."`
+	Revision int64      `json:"revision" doc:"The revision that was edited; 0 for a new program. Not needed with If-Match."`
 	Talks    []fileTalk `json:"talks" rule:"max=120" doc:"Empty to remove the program."`
 }
 
@@ -161,11 +161,12 @@ func (r *Routes) Operations() []api.Operation {
 			Summary: "Get a stream's program of talks, and their replays.",
 		}, r.list),
 		api.Handle(api.Operation{
-			ID:      "putTalks",
-			Method:  "PUT",
-			Path:    path,
-			Access:  api.Owner,
-			Summary: "Replace a stream's program of talks. The stream becomes permanent.",
+			ID:       "putTalks",
+			Method:   "PUT",
+			Path:     path,
+			Access:   api.Owner,
+			Resource: resource,
+			Summary:  "Replace a stream's program of talks. The stream becomes permanent.",
 		}, r.save),
 		api.Handle(api.Operation{
 			ID:      "getCurrentTalk",
@@ -344,7 +345,18 @@ func (r *Routes) save(c *api.Call, _ *api.None, body *programChange) (talkList, 
 	if err := normalize(body.Talks); err != nil {
 		return talkList{}, err
 	}
+	if c.HasRevision() && body.Revision == 0 {
+		p, err := r.load(c.Context(), c.Video.ID)
+		if err != nil {
+			return talkList{}, err
+		}
+		body.Revision = p.Revision
+	}
 	return r.saveEdit(c, body.Revision, body.Talks)
+}
+
+func resource(c *api.Call) []api.Rows {
+	return []api.Rows{{Table: "talk_program", Columns: "revision talks", Where: "video_id", Value: c.Video.ID}}
 }
 
 // saveEdit replaces a stream's program. If that fails, it still tries to stop the recording of a running

@@ -31,17 +31,18 @@ func (q *Queue) Operations() []api.Operation {
 		"Download a withdrawn video's last copy, which has been encrypted on WebDAV.")
 	download.Status, download.Run = http.StatusOK, q.downloadSealed
 	download.Reply, download.ReplyType = api.TypeOf[api.Raw](), api.TypeMP4
+	update := onDestination("updateDestination", "PUT", "", "Choose the remote channel, and the channels that are published automatically.")
+	update.Resource = resource
 	return []api.Operation{
 		api.Handle(api.Operation{
-			ID: "getPublishing", Method: "GET", Path: "/publishing", Access: api.User,
+			ID: "getPublishing", Method: "GET", Path: "/publishing", Access: api.User, Resource: resource,
 			Summary: "List the caller's PeerTube accounts and WebDAV folders, with the state of each video and stream there.",
 		}, q.getStatus),
 		api.Handle(api.Operation{
 			ID: "connectDestination", Method: "POST", Path: "/publishing", Access: api.User,
 			Summary: "Log in to a PeerTube account or a WebDAV folder. Doing so again renews the login.",
 		}, q.connect),
-		api.Handle(onDestination("updateDestination", "PUT", "",
-			"Choose the remote channel, and the channels that are published automatically."), q.configure),
+		api.Handle(update, q.configure),
 		api.Handle(onDestination("refreshChannels", "POST", "/channels",
 			"Have the remote account's channels read again. getPublishing lists them a moment later."), q.refreshChannels),
 		api.Handle(onDestination("disconnectDestination", "DELETE", "",
@@ -282,4 +283,9 @@ func (q *Queue) switchLive(c *api.Call, _ *api.None, in *liveRequest) (none api.
 	}
 	// End the restream here, because the queue does nothing while the account's login is expired.
 	return none, q.Restreams.Remove(c.Context(), v.LiveID(), previous.ID)
+}
+
+// resource has all of the caller's destinations, because clients read them as one list.
+func resource(c *api.Call) []api.Rows {
+	return []api.Rows{{Table: "publishing_destination", Columns: "id value", Where: "user_id", Value: c.User.ID}}
 }

@@ -53,10 +53,11 @@ func (t Routes) Operations() []api.Operation {
 			Summary: "Get the part of a recording that viewers see.",
 		}, t.get),
 		api.Handle(api.Operation{
-			ID:      "putTrim",
-			Method:  "PUT",
-			Path:    path,
-			Summary: "Trim a video. The original is kept: send 0 and 0 to restore it.",
+			ID:       "putTrim",
+			Method:   "PUT",
+			Path:     path,
+			Resource: resource,
+			Summary:  "Trim a video. The original is kept: send 0 and 0 to restore it.",
 		}, t.put),
 		{
 			ID:        "getOriginal",
@@ -74,6 +75,15 @@ func (t Routes) Operations() []api.Operation {
 		all[i].Subject, all[i].Access, all[i].Run = api.VideoSubject, api.Owner, t.proxyToHolder(all[i].Run)
 	}
 	return append(all, t.cutOperations()...)
+}
+
+// resource includes the recording, because a trim's times mean other media once a cut has moved.
+func resource(c *api.Call) []api.Rows {
+	rows := []api.Rows{{Table: "recording", Columns: "session duration", Where: "video_id", Value: c.Video.ID}}
+	for _, r := range c.Video.Recordings {
+		rows = append(rows, api.Rows{Table: "trim", Columns: "section modified start_at end_at", Where: "session", Value: r.Session})
+	}
+	return rows
 }
 
 // proxyToHolder wraps a handler, so that the request is proxied to another node if this node lacks
