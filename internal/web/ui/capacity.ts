@@ -3,9 +3,10 @@ import { reportOutage } from "./failure-notice.ts";
 import "./words/reach.ts";
 import { summarize } from "./admin/summary.ts";
 import { fromField, mega, toField } from "./amounts.ts";
-import { type Capacity, getCapacity, getUplink, putUplink } from "./api/capacity.ts";
+import { type Capacity, getCapacity, type Uplink, uplinkPath } from "./api/capacity.ts";
 import { el, find, refill } from "./dom.ts";
-import { field, onSubmit, showFilled } from "./form.ts";
+import { SharedForm } from "./edit/shared-form.ts";
+import { field, onSubmit } from "./form.ts";
 import { getBudget } from "./hallcheck/api.ts";
 import { type Args, bitRate, bytes, type Key, number, say, t } from "./i18n.ts";
 import "./words/capacity.ts";
@@ -16,17 +17,20 @@ const refreshInterval = 3000;
 export function startCapacity(): void {
   const form = find<HTMLFormElement>("#capacity-form");
   const internetOnly = find<HTMLInputElement>("#uplink-internet");
-  const send = async () => {
-    await putUplink({ bitRate: fromField(field(form, "bitRate").value, mega, 0), internetOnly: internetOnly.checked });
-    await refresh();
-  };
-  onSubmit(form, { send, done: "form.saved" });
-  void showFilled(form, async () => {
-    const [uplink, capacity] = await Promise.all([getUplink(), getCapacity()]);
-    field(form, "bitRate").value = toField(uplink.bitRate, mega, 0);
-    internetOnly.checked = !!uplink.internetOnly;
-    show(capacity);
+  const limit = field(form, "bitRate");
+  internetOnly.dataset["field"] = "internetOnly";
+  const shared = new SharedForm<{ value: Uplink | null }, { bitRate: string; internetOnly: boolean }>(form, {
+    url: uplinkPath,
+    pick: ({ value }) => ({ bitRate: toField(value?.bitRate ?? 0, mega, 0), internetOnly: !!value?.internetOnly }),
+    fill: (value) => {
+      limit.value = value.bitRate;
+      internetOnly.checked = value.internetOnly;
+    },
+    read: () => ({ bitRate: limit.value, internetOnly: internetOnly.checked }),
+    body: (value) => (Number(value.bitRate) ? { ...value, bitRate: fromField(value.bitRate, mega, 0) } : null),
   });
+  onSubmit(form, { send: () => shared.save().then(refresh), done: "form.saved" });
+  void shared.start(() => getCapacity().then(show));
   showHallLimit().catch(reportOutage);
   setInterval(() => {
     if (!document.hidden) void refresh();

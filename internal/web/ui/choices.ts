@@ -108,21 +108,14 @@ export function fillChannels(select: HTMLSelectElement, channels: MyChannel[], c
 
 /** The part of a form that sets a live up. */
 export class LiveSettings {
-  constructor(
-    private readonly form: HTMLFormElement,
-    set?: Omit<LiveSetting, "permanentLive">,
-  ) {
+  constructor(private readonly form: HTMLFormElement) {
     const save = field(form, "save");
-    const replay = field<HTMLSelectElement>(form, "replayPrivacy");
-    if (set) {
-      field(form, "absence").value = String(Math.ceil((set.absenceTimeout ?? 0) / 60));
-      find<HTMLInputElement>(`[name=takeover][value="${set.takeover}"]`, form).checked = true;
-      field<HTMLSelectElement>(form, "latencyMode").value = String(set.latencyMode ?? 1);
-      save.checked = set.saveReplay;
-    }
-    const show = () => (replay.closest<HTMLElement>(".form-row")!.hidden = !save.checked);
-    save.addEventListener("change", show);
-    show();
+    save.addEventListener("change", () => this.showRelevantFields());
+    this.showRelevantFields();
+  }
+
+  showRelevantFields(): void {
+    field(this.form, "replayPrivacy").closest<HTMLElement>(".form-row")!.hidden = !field(this.form, "save").checked;
   }
 
   /** The instance keeps no replays. */

@@ -12,8 +12,20 @@ export interface Explanation {
   retry: boolean;
 }
 
+/** A mistake that the page finds before the node is asked. */
+export class Mistake extends Error {
+  constructor(
+    readonly field: HTMLElement,
+    readonly key: Key,
+    readonly args?: Args,
+  ) {
+    super(key);
+  }
+}
+
 /** What a person is told of an error. */
 export function explain(error: unknown): Explanation {
+  if (error instanceof Mistake) return { key: error.key, args: error.args ?? {}, retry: false };
   if (!(error instanceof Failure)) {
     console.error(error);
     return { key: "failure.page", retry: true };

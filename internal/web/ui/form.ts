@@ -1,6 +1,6 @@
 // Forms: one way to send them, to say that it worked, and to say what did not.
 import { el, find } from "./dom.ts";
-import { explain, goLogIn, showFailure } from "./failure.ts";
+import { explain, goLogIn, Mistake, showFailure } from "./failure.ts";
 import { Failure } from "./api/call.ts";
 import { hush, label, say, type Args, type Key } from "./i18n.ts";
 import { icon, setIcon } from "./icons.ts";
@@ -9,16 +9,7 @@ import { reveal } from "./parts/reveal.ts";
 import { showUnsaved, trackUnsaved, unsavedNote } from "./parts/unsaved.ts";
 import "./words/form.ts";
 
-/** A mistake that the page finds before the node is asked. */
-export class Mistake extends Error {
-  constructor(
-    readonly field: HTMLElement,
-    readonly key: Key,
-    readonly args?: Args,
-  ) {
-    super(key);
-  }
-}
+export { Mistake };
 
 export interface Sending {
   /**
@@ -86,7 +77,7 @@ export function onSubmit(form: HTMLFormElement, { send, done, transient, hasChan
         goLogIn();
         return;
       }
-      const told = error instanceof Mistake ? error : ((error instanceof Failure && special?.(error)) || explain(error));
+      const told = (error instanceof Failure && special?.(error)) || explain(error);
       invalid = error instanceof Mistake ? error.field : rejectedField(form, error);
       // A status is not announced reliably just after it has moved, but an alert is.
       if (invalid) outcome.setAttribute("role", "alert");

@@ -1,9 +1,10 @@
 // Whose copies of this instance's videos are used.
 import { t } from "./i18n.ts";
 import { summarize } from "./admin/summary.ts";
-import { getMirrorRules, putMirrorRules, type MirrorRules } from "./api/mirrors.ts";
+import { type MirrorRules, mirrorRulesUrl } from "./api/mirrors.ts";
 import { find } from "./dom.ts";
-import { entries, field, onSubmit, showFilled } from "./form.ts";
+import { SharedForm } from "./edit/shared-form.ts";
+import { entries, field, onSubmit } from "./form.ts";
 import "./words/mirrors.ts";
 
 function showSaved({ accept }: MirrorRules): void {
@@ -18,19 +19,18 @@ export function mirrorsForm(form: HTMLFormElement): void {
     find("#mirrors-hosts-row").hidden = accept.value !== "chosen";
   };
   accept.addEventListener("change", choose);
-  onSubmit(form, {
-    send: async () => {
-      const rules = { accept: accept.value as MirrorRules["accept"], hosts: entries(hosts.value, /[\s,;]+/) };
-      await putMirrorRules(rules);
-      showSaved(rules);
+  const shared = new SharedForm<MirrorRules, MirrorRules>(form, {
+    url: mirrorRulesUrl,
+    pick: (rules) => rules,
+    fill: (rules) => {
+      accept.value = rules.accept;
+      hosts.value = rules.hosts.join("\n");
+      choose();
     },
-    done: "form.saved",
+    read: () => ({ accept: accept.value as MirrorRules["accept"], hosts: entries(hosts.value, /[\s,;]+/) }),
+    show: showSaved,
+    body: (rules) => rules,
   });
-  void showFilled(form, async () => {
-    const now = await getMirrorRules();
-    showSaved(now);
-    accept.value = now.accept;
-    hosts.value = now.hosts.join("\n");
-    choose();
-  });
+  onSubmit(form, { send: () => shared.save(), done: "form.saved" });
+  void shared.start();
 }

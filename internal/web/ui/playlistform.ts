@@ -1,6 +1,6 @@
 // What is asked of a playlist: its name, its description, who may see it, and in which channel it appears.
 import { privacy } from "./api/lives.ts";
-import type { Playlist, PlaylistChange } from "./api/playlists.ts";
+import type { PlaylistChange } from "./api/playlists.ts";
 import type { MyChannel } from "./api/session.ts";
 import { privacyWords } from "./choices.ts";
 import { el, find } from "./dom.ts";
@@ -14,7 +14,6 @@ export class PlaylistForm {
   constructor(
     private readonly form: HTMLFormElement,
     channels: MyChannel[],
-    set?: Playlist,
   ) {
     this.who = field<HTMLSelectElement>(form, "privacy");
     this.who.replaceChildren(
@@ -26,13 +25,15 @@ export class PlaylistForm {
     );
     this.channel = field<HTMLSelectElement>(form, "channel");
     this.channel.replaceChildren(...channels.map((c) => el("option", { value: String(c.id) }, c.displayName)));
-    if (set) {
-      field(form, "displayName").value = set.displayName;
-      field(form, "description").value = set.description ?? "";
-      this.who.value = String(set.privacy.id);
-      if (set.videoChannel) this.channel.value = String(set.videoChannel.id);
-    }
     this.who.addEventListener("change", () => this.follow());
+    this.follow();
+  }
+
+  fill(set: PlaylistChange): void {
+    field(this.form, "displayName").value = set.displayName;
+    field(this.form, "description").value = set.description ?? "";
+    this.who.value = String(set.privacy);
+    if (set.videoChannelId) this.channel.value = String(set.videoChannelId);
     this.follow();
   }
 

@@ -6,7 +6,9 @@ import type { Reply } from "./api/types.ts";
 import { words } from "./buttons.ts";
 import { copyField } from "./clipboard.ts";
 import { el } from "./dom.ts";
-import { onSubmit, showFilled } from "./form.ts";
+import { namedControls } from "./edit/named-controls.ts";
+import { SharedForm } from "./edit/shared-form.ts";
+import { onSubmit } from "./form.ts";
 import { say } from "./i18n.ts";
 import "./words/podcast.ts";
 
@@ -45,29 +47,31 @@ export function podcastSettings(channel: MyChannel): HTMLElement {
     el("div", { class: "check" }, audioOnly, audioLabel),
     el("div", { class: "form-actions" }, save),
   );
-  onSubmit(form, {
-    done: "form.saved",
-    send: async () => {
-      const [category, subcategory] = select.value.split("/");
-      await call("PUT", url, {
-        json: { category, subcategory, audioOnly: audioOnly.checked, ownerEmail: email.value },
-      });
+  const shared = new SharedForm<Podcast, { category: string; audioOnly: boolean; ownerEmail: string }>(form, {
+    url,
+    ...namedControls(form, ["category", "audioOnly", "ownerEmail"]),
+    pick: ({ settings: { category, subcategory, audioOnly, ownerEmail } }) => ({
+      category: `${category}/${subcategory}`,
+      audioOnly,
+      ownerEmail: ownerEmail ?? "",
+    }),
+    body: (value) => {
+      const [category, subcategory] = value.category.split("/");
+      return { ...value, category, subcategory };
     },
   });
+  onSubmit(form, { done: "form.saved", send: () => shared.save() });
 
-  async function fill(): Promise<void> {
-    const { settings, categories } = await call<Podcast>("GET", url);
+  async function listCategories(): Promise<void> {
+    const { categories } = await call<Podcast>("GET", url);
     const option = (name: string, sub: string) =>
       el("option", { value: `${name}/${sub}` }, sub ? `${name} › ${sub}` : name);
     select.replaceChildren(
       ...categories.flatMap(({ name, subcategories }) => ["", ...subcategories].map((sub) => option(name, sub))),
     );
-    select.value = `${settings.category}/${settings.subcategory}`;
-    audioOnly.checked = settings.audioOnly;
-    email.value = settings.ownerEmail ?? "";
   }
 
   const details = el("details", { class: "more", id }, summary, form);
-  details.addEventListener("toggle", () => void showFilled(form, fill), { once: true });
+  details.addEventListener("toggle", () => void shared.start(listCategories), { once: true });
   return details;
 }

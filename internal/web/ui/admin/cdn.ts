@@ -3,7 +3,9 @@
 import { call, Failure, fallBackTo } from "../api/call.ts";
 import type { Reply } from "../api/types.ts";
 import { find } from "../dom.ts";
-import { field, Mistake, onSubmit, showFilled } from "../form.ts";
+import { namedControls } from "../edit/named-controls.ts";
+import { SharedForm } from "../edit/shared-form.ts";
+import { field, Mistake, onSubmit } from "../form.ts";
 import { say, t } from "../i18n.ts";
 import { summarize } from "./summary.ts";
 import "../words/cdn.ts";
@@ -13,10 +15,16 @@ const setting = "/api/v1/shoal/settings/cdn";
 export function startCdn(): void {
   const form = find<HTMLFormElement>("#cdn-form");
   const url = field(form, "url");
+  const shared = new SharedForm<Reply<"getCdnSiteSetting">, { url: string }>(form, {
+    url: setting,
+    ...namedControls(form, ["url"]),
+    pick: ({ value }) => ({ url: value?.url ?? "" }),
+    body: (value) => (value.url ? value : null),
+  });
   onSubmit(form, {
     send: async () => {
       try {
-        await (url.value.trim() ? call("PUT", setting, { json: { url: url.value } }) : call("DELETE", setting));
+        await shared.save();
       } catch (e) {
         throw e instanceof Failure && e.fields.includes("url") ? new Mistake(url, "cdn.url.invalid") : e;
       }
@@ -24,9 +32,8 @@ export function startCdn(): void {
       location.reload(); // the page's Content-Security-Policy must name the CDN
     },
   });
-  void showFilled(form, async () => {
+  void shared.start(async () => {
     const { value } = await call<Reply<"getCdnSiteSetting">>("GET", setting);
-    url.value = value?.url ?? "";
     summarize("#cdn", () => [value?.url]);
     if (value) void check(value.url);
   });

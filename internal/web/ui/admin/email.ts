@@ -4,7 +4,8 @@ import { call, Failure } from "../api/call.ts";
 import type { Body, Reply, SettingOf } from "../api/types.ts";
 import { button, outcome } from "../buttons.ts";
 import { find } from "../dom.ts";
-import { entries, field, Mistake, onSubmit, showFilled } from "../form.ts";
+import { SharedForm } from "../edit/shared-form.ts";
+import { entries, field, Mistake, onSubmit } from "../form.ts";
 import { type Key, known, language, say, t } from "../i18n.ts";
 import { markSaved } from "../parts/form-edits.ts";
 import { summarize } from "./summary.ts";
@@ -20,18 +21,28 @@ const form = find<HTMLFormElement>("#email-form");
 const text = (name: string) => field(form, name).value.trim();
 const failure = outcome();
 const turnOff = button("alerts.remove", "danger", failure, async () => {
-  await call("DELETE", url);
-  show(null);
+  await shared.remove();
   markSaved(form);
   field(form, "to").focus();
 });
 
+const shared = new SharedForm<Stored, Partial<Request>>(form, {
+  url,
+  secrets: ["password"],
+  pick: ({ value }) => ({ ...value }) as Partial<Request>,
+  fill: (setting) => {
+    for (const [name, value] of Object.entries(setting)) {
+      const input = form.elements.namedItem(name) as HTMLInputElement | null;
+      if (input) input.value = Array.isArray(value) ? value.join(", ") : String(value ?? "");
+    }
+    field(form, "password").value = "";
+  },
+  read,
+  show: ({ value }) => show(value),
+  body: (value) => ({ ...value, language: language() }),
+});
+
 function show(setting: SettingOf<"getEmailSiteSetting"> | null): void {
-  for (const [name, value] of Object.entries(setting ?? {})) {
-    const input = form.elements.namedItem(name) as HTMLInputElement | null;
-    if (input) input.value = Array.isArray(value) ? value.join(", ") : String(value);
-  }
-  field(form, "password").value = "";
   say(find("#email-password-hint"), setting?.username ? "alerts.password.saved" : "alerts.password.hint");
   summarize("#email", () => [t(setting ? "alerts.on" : "alerts.off"), setting?.to.join(", ")]);
   turnOff.hidden = !setting;
@@ -47,12 +58,14 @@ function read(): Request {
     from: text("from"),
     to: entries(text("to"), /[\s,;]/),
     repeatMinutes: Number(text("repeatMinutes")),
-    language: language(),
   };
 }
 
 async function test(): Promise<Key> {
-  const result = await call<Reply<"testEmail">>("POST", `${url}/test`, { json: read(), patience: 30_000 });
+  const result = await call<Reply<"testEmail">>("POST", `${url}/test`, {
+    json: { ...read(), language: language() },
+    patience: 30_000,
+  });
   if (!result.error) return "alerts.test.sent";
   const key = `alerts.failed.${result.field}`;
   const args = { reason: result.error };
@@ -67,7 +80,7 @@ onSubmit(form, {
         keepUnsaved();
         return await test();
       }
-      show((await call<Stored>("PUT", url, { json: read() })).value);
+      await shared.save();
       return "form.saved";
     } catch (error) {
       const name = error instanceof Failure ? (error.fields[0]?.match(/^\w+/)?.[0] ?? "") : "";
@@ -84,4 +97,4 @@ field(form, "security").addEventListener("change", () => {
 field(form, "username").addEventListener("change", () => {
   if (text("from") === "" && text("username").includes("@")) field(form, "from").value = text("username");
 });
-void showFilled(form, async () => show((await call<Stored>("GET", url)).value));
+void shared.start();

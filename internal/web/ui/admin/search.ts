@@ -2,18 +2,18 @@
 
 import { Failure } from "../api/call.ts";
 import {
-  getSearchSettings,
   getSearchStatus,
   type InstanceStatus,
-  putSearchSettings,
   refreshIndex,
   type SearchSettings,
   type SearchStatus,
+  searchSettingsUrl,
 } from "../api/searchindex.ts";
 import { button, words } from "../buttons.ts";
 import { el, find, refill } from "../dom.ts";
+import { SharedForm } from "../edit/shared-form.ts";
 import { showFailure } from "../failure.ts";
-import { field, Mistake, onSubmit, showFilled } from "../form.ts";
+import { field, Mistake, onSubmit } from "../form.ts";
 import { language, number, say, t, time } from "../i18n.ts";
 import { listingRow, totals } from "../listing.ts";
 import { whileSeen } from "../pages/common.ts";
@@ -49,16 +49,26 @@ function showSummary(): void {
   );
 }
 
-function fill(settings: SearchSettings | null): void {
-  saved = settings;
-  showSummary();
-  if (settings) {
+const shared = new SharedForm<{ value: SearchSettings | null }, Partial<SearchSettings>>(form, {
+  url: searchSettingsUrl,
+  pick: ({ value }) => ({ ...value }),
+  fill: (settings) => {
     for (const name of ["mode", "intervalHours", ...textFields] as const)
-      field(form, name).value = String(settings[name]);
-  }
-  find("#index-status").hidden = settings?.mode !== "index";
-  showFields();
-}
+      if (name in settings) field(form, name).value = String(settings[name]);
+    showFields();
+  },
+  read: () => ({
+    mode: mode(),
+    intervalHours: Number(field(form, "intervalHours").value) || 24,
+    ...Object.fromEntries(textFields.map((name) => [name, field(form, name).value])),
+  }),
+  show: ({ value }) => {
+    saved = value;
+    showSummary();
+    find("#index-status").hidden = value?.mode !== "index";
+  },
+  body: (settings) => settings,
+});
 
 function statusRow(instance: InstanceStatus): HTMLElement {
   const args = { time: instance.retryAt ? time(new Date(instance.retryAt)) : "" };
@@ -98,10 +108,8 @@ async function poll(): Promise<void> {
 }
 
 async function save(): Promise<void> {
-  const settings = { mode: mode(), intervalHours: Number(field(form, "intervalHours").value) || 24 } as SearchSettings;
-  for (const name of textFields) settings[name] = field(form, name).value;
   try {
-    fill(await putSearchSettings(settings));
+    await shared.save();
   } catch (e) {
     const name = e instanceof Failure ? textFields.find((f) => e.fields.includes(f)) : undefined;
     if (!(e instanceof Failure) || !name) throw e;
@@ -131,10 +139,10 @@ refreshed.before(
     say(refreshed, "index.refreshed");
   }),
 );
-void showFilled(form, async () => {
-  const [settings, { nodes }] = await Promise.all([getSearchSettings(), getSearchStatus()]);
+void shared.start(async () => {
+  const { nodes } = await getSearchStatus();
   field(form, "node").replaceChildren(...nodes.map((n) => el("option", { value: n.id }, n.name)));
   find("#node-row").hidden = nodes.length < 2;
-  fill(settings);
+  showFields();
   whileSeen(3000, poll);
 });

@@ -1,9 +1,11 @@
 // Forms that edit a part of the instance's settings.
 
 import { fromField, toField } from "../amounts.ts";
-import { getSettings, putSettings, type Settings } from "../api/admin.ts";
+import { type Settings, settingsUrl } from "../api/admin.ts";
 import { find } from "../dom.ts";
-import { field, onSubmit, showFilled } from "../form.ts";
+import { namedControls } from "../edit/named-controls.ts";
+import { SharedForm } from "../edit/shared-form.ts";
+import { onSubmit } from "../form.ts";
 import { type Facts, summarize } from "./summary.ts";
 import "../words/admin.ts";
 
@@ -18,30 +20,27 @@ export function settingsForm<T extends object>(
   describe: (saved: T) => ReturnType<Facts>,
 ): void {
   const form = find<HTMLFormElement>(selector);
-  const fields = Object.entries(formats as Record<string, Format>).map(([name, format]) => ({
-    name,
-    format,
-    input: field(form, name),
-  }));
-  onSubmit(form, {
-    send: async () => {
-      const settings = await getSettings(); // another page may have changed the rest
-      for (const { name, format, input } of fields) {
-        const value = format ? fromField(input.value, ...format) : input.value;
-        Reflect.set(part(settings), name, input.type === "checkbox" ? input.checked : value);
-      }
-      await putSettings(settings);
-      summarize(selector, () => describe(part(settings)));
+  const all = Object.entries(formats as Record<string, Format>);
+  // The values are compared as the fields show them, so that rounding changes nothing.
+  const shared = new SharedForm<Settings, Record<string, string | boolean>>(form, {
+    url: settingsUrl,
+    ...namedControls(form, Object.keys(formats)),
+    pick: (settings) => {
+      const saved = part(settings) as Record<string, string | boolean>;
+      const shown = (value: string | boolean = "", format: Format) =>
+        format ? toField(Number(value), ...format) : value;
+      return Object.fromEntries(all.map(([name, format]) => [name, shown(saved[name], format)]));
     },
-    done: "form.saved",
+    show: (settings) => summarize(selector, () => describe(part(settings))),
+    body: (_, settings, changed) => {
+      for (const [name, format] of all) {
+        const value = changed[name];
+        if (value !== undefined)
+          Reflect.set(part(settings), name, format ? fromField(String(value), ...format) : value);
+      }
+      return settings;
+    },
   });
-  void showFilled(form, async () => {
-    const saved = part(await getSettings());
-    summarize(selector, () => describe(saved));
-    const values = saved as Record<string, unknown>;
-    for (const { name, format, input } of fields) {
-      if (input.type === "checkbox") input.checked = Boolean(values[name]);
-      else input.value = format ? toField(Number(values[name]), ...format) : String(values[name]);
-    }
-  });
+  onSubmit(form, { send: () => shared.save(), done: "form.saved" });
+  void shared.start();
 }

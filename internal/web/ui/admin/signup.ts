@@ -1,39 +1,26 @@
 // Who may create an account, and the quotas of new users.
 
 import { giga } from "../amounts.ts";
-import { getRules, putRules, type Rules } from "../api/moderation.ts";
+import { type Rules, rulesUrl } from "../api/moderation.ts";
 import { find } from "../dom.ts";
-import { field, onSubmit, showFilled } from "../form.ts";
+import { namedControls } from "../edit/named-controls.ts";
+import { SharedForm } from "../edit/shared-form.ts";
+import { onSubmit } from "../form.ts";
 import { bytes, t } from "../i18n.ts";
 import { settingsForm } from "./settings.ts";
 import { summarize } from "./summary.ts";
 import "../words/moderation.ts";
 
 const form = find<HTMLFormElement>("#rules-form");
-const [registration, mostUsers] = [field(form, "registration"), field(form, "mostUsers")];
-
-function showSaved(rules: Rules): void {
-  summarize("#signup", () => [t(`registration.${rules.registration}`)]);
-}
-
-onSubmit(form, {
-  send: async () => {
-    const rules = {
-      ...(await getRules()),
-      registration: registration.value as Rules["registration"],
-      mostUsers: Number(mostUsers.value),
-    };
-    await putRules(rules);
-    showSaved(rules);
-  },
-  done: "form.saved",
+const shared = new SharedForm<Rules, { registration: string; mostUsers: string }>(form, {
+  url: rulesUrl,
+  ...namedControls(form, ["registration", "mostUsers"]),
+  pick: ({ registration, mostUsers }) => ({ registration, mostUsers: String(mostUsers) }),
+  show: (rules) => summarize("#signup", () => [t(`registration.${rules.registration}`)]),
+  body: (value, rules) => ({ ...rules, ...value, mostUsers: Number(value.mostUsers) }),
 });
-void showFilled(form, async () => {
-  const rules = await getRules();
-  registration.value = rules.registration;
-  mostUsers.value = String(rules.mostUsers);
-  showSaved(rules);
-});
+onSubmit(form, { send: () => shared.save(), done: "form.saved" });
+void shared.start();
 settingsForm(
   "#quota-form",
   (s) => s.users,

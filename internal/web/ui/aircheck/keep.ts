@@ -3,6 +3,8 @@ import { call } from "../api/call.ts";
 import type { Reply } from "../api/types.ts";
 import { confirmed } from "../confirm.ts";
 import { el } from "../dom.ts";
+import { namedControls } from "../edit/named-controls.ts";
+import { SharedForm } from "../edit/shared-form.ts";
 import { onSubmit } from "../form.ts";
 import { bytes, number } from "../i18n.ts";
 import { card } from "../station/parts.ts";
@@ -32,7 +34,6 @@ export async function keepCard(api: string): Promise<HTMLElement> {
     max: "3650",
     inputmode: "numeric",
   });
-  days.value = space.days > 0 ? String(space.days) : "";
   const forecast = el("div", { id: "archive-forecast", role: "status" });
   const draw = () => forecast.replaceChildren(...describe(space));
   const save = text("button", "form.save", { type: "submit", class: "button" });
@@ -42,6 +43,16 @@ export async function keepCard(api: string): Promise<HTMLElement> {
     row("aircheck.keep.days", days, "aircheck.keep.hint"),
     el("div", { class: "form-actions" }, save),
   );
+  const shared = new SharedForm<{ value: { days: number } | null }, { days: string }>(form, {
+    url: api,
+    ...namedControls(form, ["days"]),
+    pick: ({ value }) => ({ days: String(value?.days || "") }),
+    show: ({ value }) => {
+      space.days = value?.days ?? 0;
+    },
+    body: (value) => (Number(value.days) > 0 ? { days: Number(value.days) } : null),
+  });
+  shared.startWith({ value: space });
   onSubmit(form, {
     send: async (_, keepUnsaved) => {
       const wanted = Number(days.value);
@@ -52,7 +63,7 @@ export async function keepCard(api: string): Promise<HTMLElement> {
         yes: "aircheck.keep.confirm.yes",
       } as const;
       if (keepsLess && !(await confirmed({ ...question, args: { n: number(wanted) } }))) return keepUnsaved();
-      await (wanted > 0 ? call("PUT", api, { json: { days: wanted } }) : call("DELETE", api));
+      await shared.save();
       space = await load();
       draw();
       return "form.saved";

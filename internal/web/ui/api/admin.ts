@@ -36,10 +36,6 @@ export function addUser(user: NewUser): Promise<void> {
 
 export type UserChange = Partial<Omit<NewUser, "username">>;
 
-export function changeUser(id: number, change: UserChange): Promise<void> {
-  return call("PUT", path`/api/v1/users/${id}`, { json: change });
-}
-
 export function deleteUser(id: number): Promise<void> {
   return call("DELETE", path`/api/v1/users/${id}`);
 }
@@ -83,14 +79,10 @@ export interface Settings {
 
 export type Sharing = "off" | "local" | "on" | "auto";
 
-const settings = "/api/v1/shoal/settings";
+export const settingsUrl = "/api/v1/shoal/settings";
 
 export function getSettings(): Promise<Settings> {
-  return call("GET", settings);
-}
-
-export function putSettings(s: Settings): Promise<void> {
-  return call("PUT", settings, { json: s });
+  return call("GET", settingsUrl);
 }
 
 export interface Storage {

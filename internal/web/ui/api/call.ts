@@ -53,6 +53,8 @@ export interface Asking {
   /** Do not try to renew the log-in: the call is about the log-in itself. */
   bare?: boolean;
   credentials?: RequestCredentials;
+  /** Receives the headers of a successful reply. */
+  onHeaders?: (headers: Headers) => void;
 }
 
 const patience = 8000;
@@ -75,6 +77,7 @@ export async function call<T>(method: string, path: string, asking: Asking = {})
   let answer = await send(method, path, asking).catch(noAnswer);
   if (answer.status === 401 && !asking.bare && renewable && (await renewed().catch(noAnswer))) answer = await send(method, path, asking).catch(noAnswer);
   if (!answer.ok) throw await failureOf(answer, request);
+  asking.onHeaders?.(answer.headers);
   const text = answer.status === 204 ? "" : await answer.text().catch(noAnswer);
   try {
     const reply = (text === "" ? undefined : JSON.parse(text, replaceGeneratedName)) as T;

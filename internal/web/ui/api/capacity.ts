@@ -16,7 +16,7 @@ export interface Capacity {
   window: number;
 }
 
-const uplinkPath = "/api/v1/shoal/settings/uplink";
+export const uplinkPath = "/api/v1/shoal/settings/uplink";
 
 export function getCapacity(): Promise<Capacity> {
   return call<Capacity>("GET", "/api/v1/shoal/capacity");
@@ -26,11 +26,6 @@ export interface Uplink {
   /** 0 if there is no budget. */
   bitRate: number;
   internetOnly?: boolean;
-}
-
-/** Returns the instance's uplink budget for each node. */
-export async function getUplink(): Promise<Uplink> {
-  return (await call<{ value: Uplink | null }>("GET", uplinkPath)).value ?? { bitRate: 0 };
 }
 
 export async function putUplink(uplink: Uplink): Promise<void> {

@@ -1,5 +1,6 @@
 // Edge mode: the allow-listed origins, the budget and their traffic.
 import { call } from "./call.ts";
+import { store, update } from "./revision.ts";
 import type { Reply } from "./types.ts";
 
 export type EdgeSetting = NonNullable<Reply<"getEdgeSiteSetting">["value"]>;
@@ -7,17 +8,20 @@ export type EdgeStatus = Reply<"getEdgeStatus">;
 export type OriginStatus = EdgeStatus["origins"][number];
 export type Origin = OriginStatus["origin"];
 
-const settingPath = "/api/v1/shoal/settings/edge";
+export const edgeSettingUrl = "/api/v1/shoal/settings/edge";
 
-export async function getEdgeSetting(): Promise<EdgeSetting> {
-  const { value } = await call<{ value: EdgeSetting | null }>("GET", settingPath);
+type Stored = Reply<"getEdgeSiteSetting">;
+
+export function edgeSettingOf({ value }: Stored): EdgeSetting {
   return value ?? { origins: [], budget: 0 };
 }
 
 /** Applies a change to the current setting, which another tab may have changed. */
 export async function changeEdgeSetting(change: (current: EdgeSetting) => Partial<EdgeSetting>): Promise<void> {
-  const current = await getEdgeSetting();
-  await call("PUT", settingPath, { json: { ...current, ...change(current) } });
+  await update<Stored>(edgeSettingUrl, (latest, revision) => {
+    const current = edgeSettingOf(latest);
+    return store(edgeSettingUrl, { ...current, ...change(current) }, revision);
+  });
 }
 
 export function getEdgeStatus(): Promise<EdgeStatus> {

@@ -131,13 +131,7 @@ export interface Rules {
   newHosts: boolean;
 }
 
-export function getRules(): Promise<Rules> {
-  return call("GET", `${own}/rules`);
-}
-
-export function putRules(rules: Rules): Promise<void> {
-  return call("PUT", `${own}/rules`, { json: rules });
-}
+export const rulesUrl = `${own}/rules`;
 
 export interface Deed {
   id: number;

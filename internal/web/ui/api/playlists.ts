@@ -64,10 +64,6 @@ export async function addPlaylist(p: PlaylistChange): Promise<{ id: number; uuid
   return (await call<{ videoPlaylist: { id: number; uuid: string } }>("POST", "/api/v1/video-playlists", { json: p })).videoPlaylist;
 }
 
-export function changePlaylist(id: number, p: PlaylistChange): Promise<void> {
-  return call("PUT", path`/api/v1/video-playlists/${id}`, { json: p });
-}
-
 export function deletePlaylist(id: number): Promise<void> {
   return call("DELETE", path`/api/v1/video-playlists/${id}`);
 }

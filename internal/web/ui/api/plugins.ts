@@ -44,10 +44,6 @@ export function enablePlugin(name: string, enabled: boolean): Promise<void> {
   return call("PUT", path`/api/v1/shoal/plugins/${name}`, { json: { enabled } });
 }
 
-export function configurePlugin(name: string, settings: Record<string, SettingValue>): Promise<void> {
-  return call("PUT", path`/api/v1/shoal/plugins/${name}/settings`, { json: settings });
-}
-
 export function removePlugin(name: string): Promise<void> {
   return call("DELETE", path`/api/v1/shoal/plugins/${name}`);
 }

@@ -36,15 +36,7 @@ export interface SearchStatus {
   nodes: { id: string; name: string }[];
 }
 
-const settingsPath = "/api/v1/shoal/settings/search";
-
-export async function getSearchSettings(): Promise<SearchSettings | null> {
-  return (await call<{ value: SearchSettings | null }>("GET", settingsPath)).value;
-}
-
-export async function putSearchSettings(json: SearchSettings): Promise<SearchSettings> {
-  return (await call<{ value: SearchSettings }>("PUT", settingsPath, { json })).value;
-}
+export const searchSettingsUrl = "/api/v1/shoal/settings/search";
 
 export function getSearchStatus(): Promise<SearchStatus> {
   return call("GET", "/api/v1/shoal/search/status");

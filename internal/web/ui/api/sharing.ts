@@ -1,5 +1,6 @@
 // Short links, trimming and audience history. Only a video's owner may call these.
 import { call, path } from "./call.ts";
+import { basedOn, getRevised, type Revised } from "./revision.ts";
 
 export interface ShortLink {
   name: string;
@@ -50,8 +51,17 @@ export function getTrim(uuid: string): Promise<Trim> {
   return call("GET", `${video(uuid)}/trim`, { patience: 30_000 });
 }
 
-export function putTrim(uuid: string, change: { start: number; end: number; keepThumbnail?: boolean }): Promise<Trim> {
-  return call("PUT", `${video(uuid)}/trim`, { json: change, patience: 30_000 });
+export function getRevisedTrim(uuid: string): Promise<Revised<Trim>> {
+  return getRevised(`${video(uuid)}/trim`, 30_000);
+}
+
+/** @param revision is that of the recording in which the times were chosen */
+export function putTrim(
+  uuid: string,
+  change: { start: number; end: number; keepThumbnail?: boolean },
+  revision: string,
+): Promise<Trim> {
+  return call("PUT", `${video(uuid)}/trim`, { json: change, headers: basedOn(revision), patience: 30_000 });
 }
 
 export const originalUrl = (uuid: string): string => `${video(uuid)}/trim/original.mp4`;

@@ -1,5 +1,6 @@
 // A room's program of talks.
 import { call, path, query } from "./call.ts";
+import { basedOn, update } from "./revision.ts";
 import type { Body, Query, Reply } from "./types.ts";
 
 export type Program = Reply<"getTalks">;
@@ -39,8 +40,11 @@ export function getPrompt(stream: string): Promise<Reply<"getTalkPrompt">> {
   return call("GET", `${base(stream)}/prompt${query({ now: Date.now() })}`);
 }
 
-export function saveProgram(stream: string, revision: number, talks: Talk[]): Promise<Program> {
-  return call("PUT", base(stream), { json: { revision, talks }, patience });
+/** Saves a change of the latest program. */
+export function changeProgram(stream: string, change: (latest: Talk[]) => Talk[]): Promise<Program> {
+  return update(base(stream), ({ revision, talks }: Program, etag) =>
+    call<Program>("PUT", base(stream), { json: { revision, talks: change(talks) }, headers: basedOn(etag), patience }),
+  );
 }
 
 /** An empty ID finishes the current talk. */

@@ -208,7 +208,6 @@ export type Requests = [
   None<Writes<Body<"updateVideo">, videos.VideoChange>>,
   None<Writes<Body<"createLive">, videos.NewLive>>,
   None<Writes<Body<"updateLive">, videos.LiveSetting>>,
-  None<Writes<Body<"updateWebhook">, webhooks.WebhookFields>>,
   None<Writes<Query<"listFollowers">, federation.FollowsQuery>>,
   None<Writes<Query<"listFollowing">, federation.FollowsQuery>>,
   // The search page passes these filters on as text, as they appear in its own URL.

@@ -120,9 +120,9 @@ export interface VideoChange {
   reviewed?: boolean;
 }
 
-export function changeVideo(ref: string, change: VideoChange): Promise<void> {
+export function changeVideo(ref: string, change: VideoChange, headers = {}): Promise<void> {
   // Making a running stream more public waits for its next keyframe.
-  return call("PUT", path`/api/v1/videos/${ref}`, { json: change, ...(change.privacy && { patience: 30_000 }) });
+  return call("PUT", path`/api/v1/videos/${ref}`, { json: change, headers, ...(change.privacy && { patience: 30_000 }) });
 }
 
 export function deleteVideo(ref: string): Promise<void> {
@@ -174,10 +174,6 @@ export function changeLive(ref: string, setting: Partial<LiveSetting>): Promise<
 
 export function addChannel(channel: Actor & { description: string }): Promise<void> {
   return call("POST", "/api/v1/video-channels", { json: channel });
-}
-
-export function changeChannel(name: string, change: { displayName: string; description: string }): Promise<void> {
-  return call("PUT", path`/api/v1/video-channels/${name}`, { json: change });
 }
 
 export function deleteChannel(name: string): Promise<void> {

@@ -33,12 +33,6 @@ export interface Webhook {
   deliveries: Delivery[];
 }
 
-export interface WebhookFields {
-  name: string;
-  url?: string;
-  events: string[];
-}
-
 export interface WebhookSecret {
   id: string;
   secret: string;
@@ -52,7 +46,7 @@ export function createWebhook(fields: Body<"createWebhook">): Promise<WebhookSec
   return call("POST", "/api/v1/shoal/webhooks", { json: fields });
 }
 
-export function updateWebhook(id: string, change: WebhookFields | { enabled: boolean }): Promise<void> {
+export function updateWebhook(id: string, change: { enabled: boolean }): Promise<void> {
   return call("PUT", path`/api/v1/shoal/webhooks/${id}`, { json: change });
 }
 

@@ -6,8 +6,9 @@ import { el, refill } from "../dom.ts";
 import type { Key } from "../i18n.ts";
 import { type LinkOrigin, linkOrigins } from "../network/links.ts";
 import { more } from "../parts/panel.ts";
-import { type MakePanel, row, settingPanel, text } from "../studio/panel.ts";
+import { type MakePanel, row, text } from "../studio/panel.ts";
 import { secretField } from "../studio/secret.ts";
+import { settingPanel } from "../studio/setting-panel.ts";
 import "../words/automation.ts";
 import "../words/talkedit.ts";
 

@@ -1,10 +1,11 @@
 // Admin > Branding: the color and the front page, which are stored together.
 import { call } from "../api/call.ts";
 import { getLives, privacy } from "../api/lives.ts";
-import type { SettingOf } from "../api/types.ts";
+import type { Reply, SettingOf } from "../api/types.ts";
 import { getAll, getVideos, type List, type Owner } from "../api/videos.ts";
 import { el, find } from "../dom.ts";
-import { field, Mistake, onSubmit, showFilled } from "../form.ts";
+import { SharedForm } from "../edit/shared-form.ts";
+import { field, Mistake, onSubmit } from "../form.ts";
 import { hush, label, say, t } from "../i18n.ts";
 import { panelState } from "../parts/panel.ts";
 import { refreshBrand } from "./preview.ts";
@@ -22,15 +23,10 @@ const palette = [
   ["green", "#2f6f22"],
 ] as const;
 
-async function getAppearance(): Promise<Appearance> {
-  const { value } = await call<{ value: Appearance | null }>("GET", appearancePath);
-  return value ?? { color: "", frontChannel: "", frontVideo: "" };
-}
+type Stored = Reply<"getAppearanceSiteSetting">;
 
-async function saveAppearance(change: Partial<Appearance>): Promise<void> {
-  const saved = await getAppearance();
-  await call("PUT", appearancePath, { json: { ...saved, ...change } });
-  await refreshBrand();
+function appearanceOf({ value }: Stored): Appearance {
+  return value ?? { color: "", frontChannel: "", frontVideo: "" };
 }
 
 function explainFrontPage({ fields }: { fields: string[] }): { key: "brand.front.wrong" } | undefined {
@@ -68,21 +64,28 @@ export function startColor(): void {
   find(".swatches", form).append(...swatches);
   picker.addEventListener("input", () => choose(picker.value));
   color.addEventListener("input", showChoice);
+  const shared = new SharedForm<Stored, { color: string }>(form, {
+    url: appearancePath,
+    pick: (reply) => ({ color: appearanceOf(reply).color }),
+    fill: (value) => {
+      color.value = value.color;
+      showChoice();
+    },
+    read: () => ({ color: color.value.trim() }),
+    show: (reply) => showSavedColor(appearanceOf(reply).color),
+    body: (value, latest) => ({ ...appearanceOf(latest), ...value }),
+  });
   onSubmit(form, {
     send: async () => {
       const value = color.value.trim();
       if (!/^(#?([0-9a-f]{3}){1,2})?$/i.test(value)) throw new Mistake(color, "brand.color.wrong");
-      await saveAppearance({ color: value });
-      showSavedColor(value);
+      await shared.save();
+      await refreshBrand();
     },
     done: "form.saved",
     explain: explainFrontPage,
   });
-  void showFilled(form, async () => {
-    color.value = (await getAppearance()).color;
-    showChoice();
-    showSavedColor(color.value);
-  });
+  void shared.start();
 }
 
 /** The values are "c:HANDLE" for a channel and "w:UUID" for a stream or video. */
@@ -117,27 +120,31 @@ export function startFrontPage(): void {
   const form = find<HTMLFormElement>("#front-form");
   const front = field<HTMLSelectElement>(form, "front");
   const state = panelState("#front");
-  function showState(): void {
-    hush(state);
-    if (front.value) state.textContent = front.selectedOptions[0]?.text ?? "";
-    else say(state, "brand.front.all");
-  }
-  onSubmit(form, {
-    send: async () => {
-      const chosen = (kind: string) => (front.value.startsWith(kind) ? front.value.slice(kind.length) : "");
-      await saveAppearance({ frontChannel: chosen("c:"), frontVideo: chosen("w:") });
-      showState();
+  const pick = (reply: Stored) => {
+    const { frontVideo, frontChannel } = appearanceOf(reply);
+    return { front: frontVideo ? `w:${frontVideo}` : frontChannel && `c:${frontChannel}` };
+  };
+  const optionOf = (value: string) =>
+    [...front.options].find((option) => option.value === value) ??
+    front.appendChild(new Option(t("brand.front.current"), value));
+  const shared = new SharedForm<Stored, { front: string }>(form, {
+    url: appearancePath,
+    pick,
+    fill: (value) => {
+      optionOf(value.front).selected = true;
     },
-    done: "form.saved",
-    explain: explainFrontPage,
+    read: () => ({ front: front.value }),
+    show: (reply) => {
+      const saved = pick(reply).front;
+      hush(state);
+      if (saved) state.textContent = optionOf(saved).text;
+      else say(state, "brand.front.all");
+    },
+    body: (value, latest) => {
+      const chosen = (kind: string) => (value.front.startsWith(kind) ? value.front.slice(kind.length) : "");
+      return { ...appearanceOf(latest), frontChannel: chosen("c:"), frontVideo: chosen("w:") };
+    },
   });
-  void showFilled(form, async () => {
-    const [{ frontVideo, frontChannel }, groups] = await Promise.all([getAppearance(), frontPages()]);
-    front.append(...groups);
-    const current = frontVideo ? `w:${frontVideo}` : frontChannel && `c:${frontChannel}`;
-    const isListed = [...front.options].some(({ value }) => value === current);
-    if (!isListed) front.append(new Option(t("brand.front.current"), current));
-    front.value = current;
-    showState();
-  });
+  onSubmit(form, { send: () => shared.save().then(refreshBrand), done: "form.saved", explain: explainFrontPage });
+  void shared.start(async () => front.append(...(await frontPages())));
 }

@@ -106,7 +106,9 @@ export function ruleEditor(rule: Rule) {
     const firstDay = new Date(edited.date).getUTCDay() || 7;
     if (edited.repeat === "biweekly" && !edited.days.includes(firstDay))
       throw new Mistake(date, "calendar.invalid.date");
-    return edited;
+    // Replies omit the default, so naming it would look like an edit.
+    const { repeat: kind, ...everyWeek } = edited;
+    return kind === "weekly" ? everyWeek : edited;
   }
 
   showRelevantFields();

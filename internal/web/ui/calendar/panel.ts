@@ -1,11 +1,13 @@
 // The studio's panel "When", and the countdown of a stream that starts by itself.
 import { call, failed, path } from "../api/call.ts";
+import { store, update } from "../api/revision.ts";
 import { getStudio, type Studio } from "../api/studio.ts";
 import type { Body, Reply } from "../api/types.ts";
 import { changeLive } from "../api/videos.ts";
 import { el, find } from "../dom.ts";
+import { Draft } from "../edit/conflict.ts";
 import { reportFailure, reportOutage } from "../failure-notice.ts";
-import { onSubmit } from "../form.ts";
+import { Mistake, onSubmit } from "../form.ts";
 import { language, t, time } from "../i18n.ts";
 import { more, panel } from "../parts/panel.ts";
 import { type Context, type Panel, text } from "../studio/panel.ts";
@@ -42,6 +44,7 @@ class WhenPanel implements Panel {
   private readonly countdown = new Countdown(async (action, json) => {
     this.draw(await call<Calendar>("POST", `${this.url}/${action}`, { json }));
   });
+  private draft = new Draft<Plan["calendar"]>(null);
   private filledWith = "";
   private edited = false;
   private zoneReported = false;
@@ -92,6 +95,7 @@ class WhenPanel implements Panel {
     if (this.edited || state === this.filledWith) return;
     this.filledWith = state;
     fields.fill(plan, calendar.siteTimeZone);
+    this.draft = new Draft(plan.calendar);
   }
 
   /** Without any schedule, only the browser knows the local time for replay titles and the date in followers' posts. */
@@ -111,7 +115,7 @@ class WhenPanel implements Panel {
     const before = this.fields.filled;
     const change = changedSettings(before, plan, schedules);
     if (plan.calendar) await this.saveCalendar(plan).catch((error) => this.fields.reject(error));
-    else if (before.calendar) await call("DELETE", this.url);
+    else if (before.calendar) await this.store(null);
     if (Object.keys(change).length > 0) await changeLive(live.uuid, change);
 
     const [studio, calendar] = await Promise.all([getStudio(live.uuid), getCalendar(this.url, this.studio)]);
@@ -120,15 +124,21 @@ class WhenPanel implements Panel {
     this.draw(calendar);
   }
 
+  private async store(mine: Plan["calendar"]): Promise<void> {
+    await update<Calendar>(this.url, ({ value }, revision) =>
+      store(this.url, this.draft.resolve(this.form, mine, value), revision),
+    );
+  }
+
   /** Only a permanent stream can repeat, so the type changes first, and back if the times are rejected. */
   private async saveCalendar(plan: Plan): Promise<void> {
     const { live } = this.studio;
     const changesType = modeOf(plan) === "repeat" && !this.fields.filled.permanent;
     if (changesType) await changeLive(live.uuid, { permanentLive: true });
     try {
-      await call("PUT", this.url, { json: plan.calendar });
+      await this.store(plan.calendar);
     } catch (error) {
-      const isRejected = failed(error, 400) || failed(error, 409);
+      const isRejected = failed(error, 400) || failed(error, 409) || error instanceof Mistake;
       if (changesType && isRejected) await changeLive(live.uuid, { permanentLive: false });
       throw error;
     }

@@ -1,11 +1,13 @@
 // My account: name, password, channels.
+import { namedControls } from "../edit/named-controls.ts";
+import { SharedForm } from "../edit/shared-form.ts";
 import { panel } from "../parts/panel.ts";
 import { reveal } from "../parts/reveal.ts";
 import { summarize } from "../admin/summary.ts";
-import { failed } from "../api/call.ts";
+import { failed, path } from "../api/call.ts";
 import { mine, ofChannel } from "../api/faces.ts";
 import { changePassword, getMe, type Me, type MyChannel } from "../api/session.ts";
-import { addChannel, changeChannel, changeMe, deleteChannel } from "../api/videos.ts";
+import { addChannel, deleteChannel } from "../api/videos.ts";
 import { refreshTokens, showTokens } from "../automation/tokens.ts";
 import { confirmed } from "../confirm.ts";
 import { worded } from "../controls.ts";
@@ -19,6 +21,8 @@ import { podcastSettings } from "../podcast.ts";
 import { follow } from "../slug.ts";
 import "../words/my.ts";
 import { startMyPage } from "./common.ts";
+
+type Named = Pick<MyChannel, "displayName" | "description">;
 
 let me = await startMyPage();
 if (me.crews) void import("../crew/invitations.ts").then((m) => m.showInvitations(me));
@@ -42,15 +46,23 @@ const profile = find<HTMLFormElement>("#profile-form");
 say(find("#account-line"), "account.line", { name: me.username });
 // The first account's username is generated, and logging in does not need it.
 find("#account-line").hidden = me.username === "root";
-field(profile, "displayName").value = me.account.displayName;
-field(profile, "description").value = me.account.description ?? "";
-onSubmit(profile, {
-  send: async () => {
-    await changeMe({ displayName: field(profile, "displayName").value.trim(), description: field(profile, "description").value });
+startNameForm<Me>(profile, "/api/v1/users/me", me, ({ account }) => account);
+
+/** Connects a form with a display name and a description. */
+function startNameForm<Reply>(form: HTMLFormElement, url: string, reply: Reply, part: (reply: Reply) => Named, show?: (name: string) => void): void {
+  const shared = new SharedForm<Reply, { displayName: string; description: string }>(form, {
+    url,
+    ...namedControls(form, ["displayName", "description"]),
+    pick: (latest) => ({ displayName: part(latest).displayName, description: part(latest).description?.trim() ?? "" }),
+    show: (latest) => show?.(part(latest).displayName),
+  });
+  shared.startWith(reply);
+  const send = async () => {
+    await shared.save();
     await reloadMe();
-  },
-  done: "form.saved",
-});
+  };
+  onSubmit(form, { send, done: "form.saved" });
+}
 
 find("#picture").append(
   facePicker({
@@ -112,15 +124,8 @@ function editor(channel: MyChannel, alone: boolean): HTMLElement {
     named("textarea", "description", "channel.description", channel.description ?? "", { rows: "2", maxlength: "1000" }),
     el("div", { class: "form-actions" }, save, remove),
   );
-  onSubmit(form, {
-    send: async () => {
-      const change = { displayName: field(form, "displayName").value.trim(), description: field<HTMLTextAreaElement>(form, "description").value };
-      await changeChannel(channel.name, change);
-      title.textContent = change.displayName;
-      await reloadMe();
-    },
-    done: "form.saved",
-  });
+  const title = el("span", {}, channel.displayName);
+  startNameForm(form, path`/api/v1/video-channels/${channel.name}`, channel, (latest) => latest, (name) => (title.textContent = name));
   remove.addEventListener("click", async () => {
     if (!(await confirmed({ title: "channel.delete.title", text: "channel.delete.text", args: { name: channel.displayName }, yes: "channel.delete" }))) return;
     try {
@@ -135,7 +140,6 @@ function editor(channel: MyChannel, alone: boolean): HTMLElement {
   });
   const link = el("a", { class: "button slim", href: `/c/${encodeURIComponent(channel.name)}` });
   say(link, "channel.see");
-  const title = el("span", {}, channel.displayName);
   const now = () => me.channels.find((c) => c.id === channel.id) ?? channel;
   const sign = el("span", {}, face(channel));
   const pictures = (["avatar", "banner"] as const).map((kind) => {

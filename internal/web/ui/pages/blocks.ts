@@ -1,10 +1,12 @@
 // Whom the instance blocks, and whose videos wait.
-import { admit, block, getRules, getWaiting, putRules, type Waiting } from "../api/moderation.ts";
+import { admit, block, getWaiting, type Rules, rulesUrl, type Waiting } from "../api/moderation.ts";
 import { role } from "../api/session.ts";
 import { button, outcome } from "../buttons.ts";
 import { el, find } from "../dom.ts";
+import { namedControls } from "../edit/named-controls.ts";
+import { SharedForm } from "../edit/shared-form.ts";
 import { showFailure } from "../failure.ts";
-import { field, onSubmit, showFilled } from "../form.ts";
+import { field, onSubmit } from "../form.ts";
 import { time } from "../i18n.ts";
 import { showBlocks } from "../moderation/parts.ts";
 import "../words/moderation.ts";
@@ -50,11 +52,13 @@ onSubmit(adder, {
 });
 
 const rules = find<HTMLFormElement>("#hosts-form");
-if (isAdmin(me)) {
-  void showFilled(rules, async () => {
-    field(rules, "newHosts").checked = (await getRules()).newHosts;
-  });
-}
-onSubmit(rules, { send: async () => putRules({ ...(await getRules()), newHosts: field(rules, "newHosts").checked }), done: "form.saved" });
+const shared = new SharedForm<Rules, { newHosts: boolean }>(rules, {
+  url: rulesUrl,
+  ...namedControls(rules, ["newHosts"]),
+  pick: ({ newHosts }) => ({ newHosts }),
+  body: (value, latest) => ({ ...latest, ...value }),
+});
+if (isAdmin(me)) void shared.start();
+onSubmit(rules, { send: () => shared.save(), done: "form.saved" });
 document.addEventListener("shoal:language", () => void look());
 void look();

@@ -2,13 +2,23 @@
 import { summarize } from "../admin/summary.ts";
 import { fromField, giga, mega, toField } from "../amounts.ts";
 import { Failure } from "../api/call.ts";
-import { changeEdgeSetting, getEdgeSetting, getEdgeStatus, type Origin, type OriginStatus } from "../api/edge.ts";
+import {
+  changeEdgeSetting,
+  edgeSettingOf,
+  edgeSettingUrl,
+  getEdgeStatus,
+  type Origin,
+  type OriginStatus,
+} from "../api/edge.ts";
+import type { Reply } from "../api/types.ts";
 import { button, outcome, words } from "../buttons.ts";
 import { copyButton } from "../clipboard.ts";
 import { confirmed } from "../confirm.ts";
 import { el, find, refill } from "../dom.ts";
+import { namedControls } from "../edit/named-controls.ts";
+import { SharedForm } from "../edit/shared-form.ts";
 import { showFailure } from "../failure.ts";
-import { field, Mistake, onSubmit, showFilled } from "../form.ts";
+import { field, Mistake, onSubmit } from "../form.ts";
 import { bitRate, bytes, type Key, language, number, say, t } from "../i18n.ts";
 import { type Kept, keyed } from "../keyed.ts";
 import "../words/edge.ts";
@@ -149,34 +159,29 @@ onSubmit(originForm, {
 });
 
 const budgetForm = find<HTMLFormElement>("#budget-form");
-onSubmit(budgetForm, {
-  send: async () => {
-    await changeEdgeSetting(() => ({ budget: fromField(field(budgetForm, "budget").value, mega, 0) }));
-    await showBudget();
-  },
-  done: "form.saved",
+const budget = new SharedForm<Reply<"getEdgeSiteSetting">, { budget: string }>(budgetForm, {
+  url: edgeSettingUrl,
+  ...namedControls(budgetForm, ["budget"]),
+  pick: ({ value }) => ({ budget: toField(value?.budget ?? 0, mega, 0) }),
+  show: ({ value }) =>
+    summarize("#edge-budget", () => [!!value?.budget && t("summary.upTo", { limit: bitRate(value.budget) })]),
+  body: (value, latest) => ({ ...edgeSettingOf(latest), budget: fromField(value.budget, mega, 0) }),
 });
-void showFilled(budgetForm, showBudget);
-
-async function showBudget(): Promise<void> {
-  const { budget } = await getEdgeSetting();
-  field(budgetForm, "budget").value = toField(budget, mega, 0);
-  summarize("#edge-budget", () => [budget > 0 && t("summary.upTo", { limit: bitRate(budget) })]);
-}
+onSubmit(budgetForm, { send: () => budget.save(), done: "form.saved" });
+void budget.start();
 
 const diskForm = find<HTMLFormElement>("#disk-form");
 const diskLimit = field(diskForm, "diskCache");
-onSubmit(diskForm, {
-  send: async () => {
-    await changeEdgeSetting(() => ({ diskCache: Math.round(diskLimit.valueAsNumber * giga) }));
-    await refresh();
-  },
-  done: "form.saved",
+const disk = new SharedForm<Reply<"getEdgeSiteSetting">, { diskCache: string }>(diskForm, {
+  url: edgeSettingUrl,
+  pick: ({ value }) => ({ diskCache: typeof value?.diskCache === "number" ? String(value.diskCache / giga) : "" }),
+  // Without a saved value, the field shows the default.
+  fill: ({ diskCache }) => (diskLimit.value = diskCache || diskLimit.value),
+  read: () => ({ diskCache: diskLimit.value }),
+  body: (value, latest) => ({ ...edgeSettingOf(latest), diskCache: Math.round(Number(value.diskCache) * giga) }),
 });
-void showFilled(diskForm, async () => {
-  const { diskCache } = await getEdgeSetting();
-  if (typeof diskCache === "number") diskLimit.valueAsNumber = diskCache / giga;
-});
+onSubmit(diskForm, { send: () => disk.save().then(refresh), done: "form.saved" });
+void disk.start();
 
 document.addEventListener("shoal:language", () => void refresh());
 whileSeen(refreshInterval, refresh);

@@ -1,5 +1,5 @@
 // Admin > Branding: the site's name, description and appearance.
-import { getSettings, putSettings } from "../api/admin.ts";
+import { getSettings, type Settings, settingsUrl } from "../api/admin.ts";
 import { ofInstance } from "../api/faces.ts";
 import { getNode } from "../api/lives.ts";
 import { startColor, startFrontPage } from "../brand/appearance.ts";
@@ -7,8 +7,10 @@ import { startLogo } from "../brand/logo.ts";
 import { endBrandingOffer } from "../brand/offer.ts";
 import { refreshBrand } from "../brand/preview.ts";
 import { find } from "../dom.ts";
+import { namedControls } from "../edit/named-controls.ts";
+import { SharedForm } from "../edit/shared-form.ts";
 import { facePicker } from "../facepicker.ts";
-import { field, onSubmit, showFilled } from "../form.ts";
+import { onSubmit, showFilled } from "../form.ts";
 import { say } from "../i18n.ts";
 import { panelState } from "../parts/panel.ts";
 import "../words/admin.ts";
@@ -21,22 +23,20 @@ await startMyPage(isAdmin);
 
 function startTexts(selector: string, names: (keyof Texts)[], showState: (texts: Texts) => void): void {
   const form = find<HTMLFormElement>(selector);
-  onSubmit(form, {
-    send: async () => {
-      const settings = await getSettings(); // another page may have changed the rest
-      for (const name of names) settings[name] = field(form, name).value.trim();
-      await putSettings(settings);
-      showState(settings);
-      await refreshBrand();
-    },
-    done: "form.saved",
+  // The stored tagline may be Shoal's slogan, which guests do not see.
+  let hiddenTagline: string | undefined;
+  const textsOf = (settings: Settings): Texts => ({ ...settings, short: settings.short === hiddenTagline ? "" : settings.short });
+  const shared = new SharedForm<Settings, Record<string, string>>(form, {
+    url: settingsUrl,
+    ...namedControls<Record<string, string>>(form, names),
+    pick: (settings) => Object.fromEntries(names.map((name) => [name, textsOf(settings)[name].trim()])),
+    show: (settings) => showState(textsOf(settings)),
+    body: (_, settings, changed) => ({ ...settings, ...changed }),
   });
-  void showFilled(form, async () => {
-    // The stored tagline may be Shoal's slogan, which guests do not see.
-    const [settings, { short = "" }] = await Promise.all([getSettings(), getNode()]);
-    const texts = { ...settings, short };
-    for (const name of names) field(form, name).value = texts[name];
-    showState(texts);
+  onSubmit(form, { send: () => shared.save().then(refreshBrand), done: "form.saved" });
+  void shared.start(async () => {
+    const [settings, node] = await Promise.all([getSettings(), getNode()]);
+    if (!node.short) hiddenTagline = settings.short;
   });
 }
 

@@ -1,6 +1,7 @@
 // A playlist (/w/p/UUID): its videos in their order; whose it is changes it here.
+import { path } from "../api/call.ts";
 import { pathOf } from "../api/faces.ts";
-import { changePlaylist, deletePlaylist, getElements, getPlaylist, moveIn, removeFrom, type Element, type Playlist } from "../api/playlists.ts";
+import { type PlaylistChange, deletePlaylist, getElements, getPlaylist, moveIn, removeFrom, type Element, type Playlist } from "../api/playlists.ts";
 import { getMe, knownSession } from "../api/session.ts";
 import { cardOf } from "../api/videos.ts";
 import { button, outcome, words } from "../buttons.ts";
@@ -10,6 +11,7 @@ import { copyButton } from "../clipboard.ts";
 import { confirmed } from "../confirm.ts";
 import { fullTitle } from "../dated-title.ts";
 import { el, find } from "../dom.ts";
+import { SharedForm } from "../edit/shared-form.ts";
 import { face } from "../face.ts";
 import { showFailure } from "../failure.ts";
 import { onSubmit } from "../form.ts";
@@ -121,15 +123,24 @@ async function startChange(): Promise<void> {
   const me = await getMe();
   if (!me) return;
   const form = find<HTMLFormElement>("#playlist-form");
-  const asked = new PlaylistForm(form, me.channels, playlist);
-  onSubmit(form, {
-    send: async () => {
-      await changePlaylist(playlist.id, asked.value);
-      playlist = await getPlaylist(ref);
+  const asked = new PlaylistForm(form, me.channels);
+  const shared = new SharedForm<Playlist, PlaylistChange>(form, {
+    url: path`/api/v1/video-playlists/${playlist.id}`,
+    pick: ({ displayName, description, privacy, videoChannel }) => ({
+      displayName,
+      description: description ?? "",
+      privacy: privacy.id as PlaylistChange["privacy"],
+      videoChannelId: videoChannel?.id ?? null,
+    }),
+    fill: (value) => asked.fill(value),
+    read: () => asked.value,
+    show: (latest) => {
+      playlist = latest;
       showName();
     },
-    done: "form.saved",
   });
+  shared.startWith(playlist);
+  onSubmit(form, { send: () => shared.save(), done: "form.saved" });
   const said = outcome();
   const remove = button("playlists.delete", "danger", said, async () => {
     if (!(await confirmed({ title: "playlists.delete.title", text: "playlists.delete.text", args: { name: playlist.displayName }, yes: "playlists.delete" }))) return;

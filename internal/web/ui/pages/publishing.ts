@@ -5,12 +5,11 @@ import { find } from "../dom.ts";
 import { showFailure } from "../failure.ts";
 import { keyed } from "../keyed.ts";
 import { pollInterval } from "../publishing/copy.ts";
-import { destinationCard } from "../publishing/destination.ts";
 import { loginForm } from "../publishing/login.ts";
 import "../words/publishing.ts";
 import { startMyPage, whileSeen } from "./common.ts";
 
-const me = await startMyPage();
+const [me, { destinationCard }] = await Promise.all([startMyPage(), import("../publishing/destination.ts")]);
 const show = keyed<Destination>(
   find("#destinations"),
   ({ id }) => id,

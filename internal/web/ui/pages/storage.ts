@@ -12,7 +12,6 @@ import { el, find, refill, svg } from "../dom.ts";
 import { reportOutage } from "../failure-notice.ts";
 import { explain, showFailure } from "../failure.ts";
 import { bytes, day, hush, label, say, type Key, number, span, t } from "../i18n.ts";
-import { startBucket } from "../storage/bucket.ts";
 import { startUsb } from "../storage/usb.ts";
 import "../words/admin.ts";
 import { whileSeen } from "./common.ts";
@@ -124,5 +123,5 @@ settingsForm("#replays-form", (s) => s.replays, { allowed: null, maxBytes: [giga
 ]);
 whileSeen(every, look);
 startUsb(nodeQuery);
-startBucket(nodeQuery);
 showNodeTabs(find("#storage-nodes"), selectedNode).catch(reportOutage);
+(await import("../storage/bucket.ts")).startBucket(nodeQuery);

@@ -19,7 +19,6 @@ import { reportOutage } from "../failure-notice.ts";
 import { bytes, t } from "../i18n.ts";
 import { type Kept, keyed } from "../keyed.ts";
 import { nodeCard } from "../updates/card.ts";
-import { startCheck } from "../updates/check.ts";
 import { currentNode, isUpdating, stageOf } from "../updates/stage.ts";
 import { errorText, nodeName, setText, toFailure } from "../updates/text.ts";
 import { startTransfers } from "../updates/transfer.ts";
@@ -29,6 +28,7 @@ const refreshInterval = 1500; // ms
 const duringStream: Question = { title: "updates.force.title", text: "updates.force.text", yes: "updates.force.yes" };
 
 const me = await startMyPage(isAdmin);
+const check = me.updateCheck ? await import("../updates/check.ts") : undefined;
 let updates: Updates = { self: "", streaming: false, maxSize: 0, nodes: [], rollout: null };
 let requests = 0;
 let reloadRelease: (() => Promise<unknown>) | undefined;
@@ -118,7 +118,7 @@ function show(): void {
   const { nodes, rollout } = updates;
   const focused = document.activeElement;
   const appliances = nodes.some((n) => n.status !== "not_appliance");
-  if (me.updateCheck) reloadRelease ??= startCheck(me.appliance === true, appliances);
+  if (check) reloadRelease ??= check.startCheck(me.appliance === true, appliances);
   find("#none").hidden = appliances || me.updateCheck === true;
   find("#updates").hidden = !appliances;
 

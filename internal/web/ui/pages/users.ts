@@ -2,10 +2,13 @@
 import { startAdminPage } from "../admin/page.ts";
 import { block as blockUser } from "../access/blocked.ts";
 import { fromField, giga, toField } from "../amounts.ts";
-import { addUser, changeUser, deleteUser, getSettings, getUsers, unblockUser, type User } from "../api/admin.ts";
+import { addUser, type UserChange, deleteUser, getSettings, getUsers, unblockUser, type User } from "../api/admin.ts";
+import { path } from "../api/call.ts";
 import { role, type Role } from "../api/session.ts";
 import { confirmed } from "../confirm.ts";
 import { el, find } from "../dom.ts";
+import { namedControls } from "../edit/named-controls.ts";
+import { SharedForm } from "../edit/shared-form.ts";
 import { panel } from "../parts/panel.ts";
 import { explain, showFailure } from "../failure.ts";
 import { addReveal, field, onSubmit, showFilled } from "../form.ts";
@@ -115,20 +118,31 @@ function editor(user: User): HTMLElement {
     el("div", { class: "form-actions" }, save, block, remove),
   );
   addReveal(password);
+  const shared = new SharedForm<User, Record<string, string>>(form, {
+    url: path`/api/v1/users/${user.id}`,
+    ...namedControls(form, ["role", "quota", "dailyQuota"]),
+    pick: ({ role, videoQuota, videoQuotaDaily }) => ({
+      role: String(role.id),
+      quota: toField(videoQuota, giga, unlimited),
+      dailyQuota: toField(videoQuotaDaily, giga, unlimited),
+    }),
+    body: (_value, _latest, changed): UserChange => ({
+      ...(changed["role"] !== undefined && { role: Number(changed["role"]) as Role }),
+      ...(changed["quota"] !== undefined && { videoQuota: fromField(changed["quota"], giga, unlimited) }),
+      ...(changed["dailyQuota"] !== undefined && { videoQuotaDaily: fromField(changed["dailyQuota"], giga, unlimited) }),
+      ...(password.value ? { password: password.value } : {}),
+    }),
+  });
   onSubmit(form, {
     send: async () => {
-      await changeUser(user.id, {
-        ...(self ? {} : { role: Number(roleChoice.value) as Role }),
-        videoQuota: fromField(quota.value, giga, unlimited),
-        videoQuotaDaily: fromField(daily.value, giga, unlimited),
-        ...(password.value ? { password: password.value } : {}),
-      });
+      await shared.save();
       password.value = "";
     },
     done: "form.saved",
   });
   const { element, state } = panel(id, el("span", {}, user.username), form);
   state.append(summary(user));
+  shared.startWith(user);
   return el("li", { "data-user": user.username }, element);
 }
 

@@ -49,7 +49,7 @@ async function begin(): Promise<void> {
   const access = new AccessPart(form, video, mine ? me.channels : [{ ...video.channel }]);
   let loaded: EditorPanels | undefined;
   const panels = import("../replay/panels.ts").then(({ EditorPanels }) => {
-    loaded = new EditorPanels(video, mine, (description) => details.showDescription(description));
+    loaded = new EditorPanels(video, mine, () => details.refresh());
     return loaded;
   });
   panels.catch((error) => showFailure(find("#failure"), error, () => location.reload()));
@@ -84,6 +84,7 @@ async function begin(): Promise<void> {
     await loaded?.reload().catch(reportOutage);
   });
   startDelete(video);
+  addEventListener("focus", () => details.refresh().catch(reportOutage));
 }
 
 function name(text: string): void {

@@ -52,9 +52,13 @@ export class FormEdits {
   }
 
   get hasChanges(): boolean {
-    if (this.saved.size === 0) return false;
+    return this.edited.length > 0;
+  }
+
+  get edited(): Field[] {
+    if (this.saved.size === 0) return [];
     const now = readForm(this.form);
-    return [...this.saved].some(([field, value]) => now.get(field) !== value);
+    return [...this.saved].flatMap(([field, value]) => (now.get(field) === value ? [] : field));
   }
 
   /** Treats the fields as saved. The returned function takes that back. */
@@ -98,4 +102,9 @@ export class FormEdits {
 export function markSaved(form: HTMLFormElement): void {
   editsByForm.get(form)?.clear();
   showUnsaved();
+}
+
+/** Returns the fields with the user's unsaved edits. */
+export function editedFields(form: HTMLFormElement): Field[] {
+  return editsByForm.get(form)?.edited ?? [];
 }

@@ -1,8 +1,11 @@
 // One account or folder on the Publishing page.
-import { type Copy, configure, type Destination, disconnect, withdraw } from "../api/publishing.ts";
+import { path } from "../api/call.ts";
+import { type Copy, type Destination, disconnect, publishingUrl, withdraw } from "../api/publishing.ts";
+import { store } from "../api/revision.ts";
 import { button, outcome } from "../buttons.ts";
 import { confirmed } from "../confirm.ts";
 import { el, find, refill } from "../dom.ts";
+import { SharedForm } from "../edit/shared-form.ts";
 import { onSubmit } from "../form.ts";
 import { type Kept, keyed } from "../keyed.ts";
 import { row, text } from "../studio/panel.ts";
@@ -64,14 +67,25 @@ function settingsForm(to: Destination, channels: Channel[], reload: Reload): HTM
     el("fieldset", { class: "choices" }, text("legend", "publish.automatic"), ...choices.map(({ node }) => node)),
     el("div", { class: "form-actions" }, save, leave, result),
   );
-  onSubmit(form, {
-    done: "form.saved",
-    send: async () => {
-      const automatic = choices.filter(({ box }) => box.checked).map(({ id }) => id);
-      await configure(to.id, { channelId: Number(remoteChannel.value), automatic });
-      await reload();
+  const shared = new SharedForm<{ destinations: Destination[] }, { channelId: number; automatic: number[] }>(form, {
+    url: publishingUrl,
+    put: (json, revision) => store(publishingUrl + path`/${to.id}`, json, revision),
+    pick: ({ destinations }) => {
+      const { channelId = 0, automatic } = destinations.find(({ id }) => id === to.id) ?? to;
+      return { channelId, automatic };
     },
+    fill: ({ channelId, automatic }) => {
+      if (channelId) remoteChannel.value = String(channelId);
+      for (const { id, box } of choices) box.checked = automatic.includes(id);
+    },
+    read: () => ({
+      channelId: Number(remoteChannel.value),
+      automatic: choices.filter(({ box }) => box.checked).map(({ id }) => id),
+    }),
+    body: (value) => value,
   });
+  shared.startWith({ destinations: [to] });
+  onSubmit(form, { done: "form.saved", send: () => shared.save().then(reload) });
   return form;
 }
 

@@ -1,70 +1,82 @@
 // The fields of a video's edit page: its details, and who has access to it.
+import { path } from "../api/call.ts";
 import { privacy } from "../api/lives.ts";
+import { basedOn, update } from "../api/revision.ts";
 import type { MyChannel } from "../api/session.ts";
 import { changeVideo, getVideo, type VideoChange, type VideoDetails } from "../api/videos.ts";
 import { fillChannels, PrivacyChoice } from "../choices.ts";
+import { Draft } from "../edit/conflict.ts";
+import { changedFields, same } from "../edit/merge.ts";
 import { entries, field, Mistake } from "../form.ts";
 import { interimPrivacy } from "../privacy-order.ts";
 import { changeOrAsk } from "../review/ask.ts";
 import type { EditorPart } from "./part.ts";
 
-/** Returns the entries of now that differ from those of saved. */
-function changed<T extends object>(saved: T, now: T): Partial<T> {
-  const differs = ([name, value]: [string, unknown]) =>
-    JSON.stringify(value) !== JSON.stringify(Reflect.get(saved, name));
-  return Object.fromEntries(Object.entries(now).filter(differs)) as Partial<T>;
+function detailsOf({ name, description, tags = [], commentsPolicy }: VideoDetails) {
+  return { name, description: (description ?? "").replace(/\r\n?/g, "\n"), tags, comments: commentsPolicy?.id ?? 1 };
 }
+
+type Details = ReturnType<typeof detailsOf>;
 
 /** Only edited fields are sent, so that a Save does not undo what someone else has changed. */
 export class DetailsPart implements EditorPart {
-  private saved: ReturnType<DetailsPart["read"]>;
+  private readonly draft: Draft<Details>;
 
   constructor(
     private readonly form: HTMLFormElement,
     private readonly video: VideoDetails,
     private readonly onRenamed: (name: string) => void,
   ) {
-    field(form, "name").value = video.name;
-    field(form, "description").value = video.description ?? "";
-    field(form, "tags").value = (video.tags ?? []).join(", ");
-    field(form, "comments").value = String(video.commentsPolicy?.id ?? 1);
-    this.saved = this.read();
+    this.fill(detailsOf(video));
+    this.draft = new Draft(this.read());
   }
 
   hasChanges(): boolean {
-    return Object.keys(changed(this.saved, this.read())).length > 0;
+    return !same(this.draft.base, this.read());
   }
 
   async prepare(): Promise<() => Promise<void>> {
     const now = this.read();
-    const change = changed(this.saved, now);
     // PeerTube takes five tags of 2 to 30 characters.
-    const { tags = [] } = change;
+    const { tags = [] } = changedFields(this.draft.base, now);
     if (tags.length > 5 || tags.some((tag) => tag.length < 2 || tag.length > 30)) {
       throw new Mistake(field(this.form, "tags"), "video.tags.wrong");
     }
     return async () => {
-      await changeVideo(this.video.uuid, change);
-      this.saved = now;
+      const { uuid } = this.video;
+      await update<VideoDetails>(path`/api/v1/videos/${uuid}`, (latest, revision) => {
+        const theirs = detailsOf(latest);
+        const { comments, ...change } = changedFields(theirs, this.draft.resolve(this.form, now, theirs));
+        return changeVideo(uuid, { ...change, ...(comments && { commentsPolicy: comments }) }, basedOn(revision));
+      });
+      this.draft.base = now;
       this.onRenamed(now.name);
     };
   }
 
-  /** Trimming moves the chapters in the description. An unsaved edit stays. */
-  showDescription(description: string): void {
-    const input = field(this.form, "description");
-    const isEdited = input.value !== this.saved.description;
-    this.saved.description = description.replace(/\r\n?/g, "\n");
-    if (!isEdited) input.value = description;
+  /** Shows what has been saved since, such as the chapters that a trim has moved. An unsaved edit stays. */
+  async refresh(): Promise<void> {
+    const { base } = this.draft;
+    const changed = changedFields(base, detailsOf(await getVideo(this.video.uuid)));
+    if (this.draft.base !== base) return; // a Save has overtaken the reply
+    for (const name of Object.keys(changedFields(base, this.read()))) Reflect.deleteProperty(changed, name);
+    this.fill(changed);
+    this.draft.base = { ...base, ...changed };
+    if (changed.name) this.onRenamed(changed.name);
   }
 
-  private read() {
+  private fill(details: Partial<Details>): void {
+    for (const [name, value] of Object.entries(details))
+      field(this.form, name).value = Array.isArray(value) ? value.join(", ") : String(value);
+  }
+
+  private read(): Details {
     const value = (name: string) => field(this.form, name).value;
     return {
       name: value("name").trim(),
       description: value("description"),
       tags: entries(value("tags")),
-      commentsPolicy: Number(value("comments")),
+      comments: Number(value("comments")),
     };
   }
 }
@@ -87,7 +99,7 @@ export class AccessPart implements EditorPart {
   }
 
   hasChanges(): boolean {
-    return this.hasNewPasswords() || Object.keys(changed(this.saved, this.read())).length > 0;
+    return this.hasNewPasswords() || !same(this.saved, this.read());
   }
 
   /** Loads the video's privacy, because someone else may have changed it. An unsaved choice stays. */
@@ -119,7 +131,7 @@ export class AccessPart implements EditorPart {
     return async () => {
       if (!this.hasChanges()) return; // restrict has stored it all
       const change: VideoChange = {
-        ...changed(this.saved, now),
+        ...changedFields(this.saved, now),
         ...(videoPasswords && { privacy: now.privacy, videoPasswords }),
       };
       await changeOrAsk(this.video, change);

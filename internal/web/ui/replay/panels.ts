@@ -27,11 +27,11 @@ export class EditorPanels {
   private readonly thumbnail: ReturnType<typeof thumbnailEditor>;
   private readonly captions: EditorPart | undefined;
 
-  /** @param onDescription receives the saved description, which a trim may have changed */
+  /** @param refreshDetails loads the saved description, which a trim may have changed */
   constructor(
     private readonly video: VideoDetails,
     isOwner: boolean,
-    private readonly onDescription: (description: string) => void,
+    private readonly refreshDetails: () => Promise<void>,
   ) {
     const { uuid } = video;
     this.preview = new Preview(uuid);
@@ -62,9 +62,9 @@ export class EditorPanels {
 
   /** Shows the saved thumbnail and description. */
   async reload(): Promise<void> {
-    const video = await getVideo(this.video.uuid);
+    const { uuid } = this.video;
+    const [video] = await Promise.all([getVideo(uuid), this.refreshDetails(), this.preview.part?.refresh()]);
     this.showThumbnail(video);
-    this.onDescription(video.description ?? "");
   }
 
   private showThumbnail(video: VideoDetails): void {

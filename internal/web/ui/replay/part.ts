@@ -8,6 +8,8 @@ export interface EditorPart {
 export interface TrimPart extends EditorPart {
   /** Reports whether the selection has a part that viewers cannot see now. */
   restoresMedia(): boolean;
+  /** Loads what has been saved since, such as a thumbnail. */
+  refresh(): Promise<void>;
 }
 
 export interface MediaParts {

@@ -63,7 +63,8 @@ export class Preview {
     if (!this.video || !this.panel.open || this.editor.firstChild) return;
     const root = el("div", { id: "trim-form", class: "form" });
     this.editor.append(root);
-    this.part = fillTrimEditor(root, this.uuid, async (trim) => this.showState(trim), this.video);
+    const show = (trim: Trim) => this.showState(trim);
+    this.part = fillTrimEditor(root, this.uuid, async (trim) => show(trim), this.video, show);
   }
 
   private showState(trim: Trim): void {

@@ -36,6 +36,11 @@ export class Timeline {
     if (url && !this.strip.firstChild) this.drawFrames(url);
   }
 
+  /** Makes the next load draw the frames again. */
+  forgetFrames(): void {
+    this.strip.replaceChildren();
+  }
+
   select(start: number, end: number): void {
     this.place("--start", start);
     this.place("--end", Math.max(start, end));

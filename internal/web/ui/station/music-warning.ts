@@ -1,5 +1,6 @@
 // The warning that a station publishes the music between its shows.
 import { call, path } from "../api/call.ts";
+import { store, update } from "../api/revision.ts";
 import type { Reply } from "../api/types.ts";
 import { el } from "../dom.ts";
 import { reportOutage } from "../failure-notice.ts";
@@ -31,7 +32,10 @@ export function musicWarning(uuid: string, name: string): HTMLElement {
     notice.dispatchEvent(new Event("withdrawn"));
   });
   const keep = actionButton("station.music.keep", "", failure, async () => {
-    await call("PUT", `${api}/station`, { json: { ...(await getSetting()), publish: "all" } });
+    const url = `${api}/station`;
+    await update<Reply<"getStationSetting">>(url, ({ value }, revision) =>
+      store(url, value && { ...value, publish: "all" }, revision),
+    );
     notice.hidden = true;
   });
 

@@ -3,6 +3,7 @@ import type { Playlist } from "../api/playlists.ts";
 import { zoneField } from "../calendar/editor.ts";
 import { confirmed } from "../confirm.ts";
 import { el } from "../dom.ts";
+import { SharedFields } from "../edit/shared-fields.ts";
 import { Mistake, onSubmit } from "../form.ts";
 import { say } from "../i18n.ts";
 import { panel } from "../parts/panel.ts";
@@ -10,13 +11,17 @@ import { row, text } from "../studio/panel.ts";
 import { actionButton, failureNotice } from "./parts.ts";
 import { mistakeIn, offerPlaylists, type Schedule } from "./slot-editor.ts";
 
-type Settings = Omit<Schedule, "slots">;
+type Settings = Pick<Schedule, "timeZone" | "includePrivate" | "jingles">;
+
+function settingsOf({ timeZone, includePrivate, jingles }: Schedule): Settings {
+  return { timeZone, includePrivate, jingles: { playlist: "", every: 0, onTheHour: false, ...jingles } };
+}
 
 /** @param save resolves to false if the change waits for the correction of an entry */
 export function scheduleSettings(
   playlists: Playlist[],
-  save: (settings: Settings) => Promise<boolean>,
-  clear: () => Promise<void>,
+  save: (resolve: (latest: Schedule) => Settings) => Promise<boolean>,
+  prepareClear: (form: HTMLFormElement) => () => Promise<void>,
 ) {
   const { element: zoneRow, input: zone } = zoneField();
   const jingles = el("select", { name: "jingles.playlist" });
@@ -31,10 +36,11 @@ export function scheduleSettings(
   );
   const failure = failureNotice();
   const remove = actionButton("panel.schedule.clear", "danger", failure, async () => {
+    const clear = prepareClear(form);
     if (await confirmed({ title: "panel.schedule.clear", text: "station.clear.text", yes: "panel.schedule.clear" }))
       await clear();
   });
-  const form = el(
+  const form: HTMLFormElement = el(
     "form",
     { class: "form" },
     el("div", { class: "form" }, row("station.jingles", jingles), timing),
@@ -51,39 +57,45 @@ export function scheduleSettings(
     timing.hidden = jingles.value === "";
   };
   jingles.addEventListener("change", showTiming);
-  onSubmit(form, {
-    send: async (_, keepUnsaved) => {
-      const on = jingles.value !== "";
-      if (on && !Number(every.value) && !hourly.checked) throw new Mistake(every, "form.least", { n: "1" });
-      const saved = await save({
-        timeZone: zone.value.trim(),
-        includePrivate: consent.checked,
-        jingles: { playlist: jingles.value, every: on ? Number(every.value) : 0, onTheHour: on && hourly.checked },
-      }).catch((error: unknown) => {
-        throw mistakeIn(form, error);
-      });
-      return saved ? "form.saved" : keepUnsaved();
-    },
-  });
-
-  const frame = panel("schedule-settings", "station.options", form);
-  let shown = "";
-  return {
-    element: el("div", { class: "settings" }, frame.element),
-    /** Keeps what the user has typed, unless the saved settings have changed. */
-    show(saved: Settings): void {
-      const state = JSON.stringify([saved.timeZone, saved.includePrivate, saved.jingles]);
-      if (state === shown) return;
-      shown = state;
-      say(frame.state, saved.jingles?.playlist ? "station.jingles.on" : "station.jingles.off", {
-        zone: saved.timeZone,
-      });
+  const fields = new SharedFields<Settings>(form, {
+    fill: (saved) => {
       zone.value = saved.timeZone;
       consent.checked = saved.includePrivate;
       offerPlaylists(jingles, playlists, saved.jingles?.playlist ?? "");
       every.value = String(saved.jingles?.playlist ? (saved.jingles.every ?? 0) : 4);
       hourly.checked = saved.jingles?.onTheHour ?? false;
       showTiming();
+    },
+    read: () => {
+      const on = jingles.value !== "";
+      if (on && !Number(every.value) && !hourly.checked) throw new Mistake(every, "form.least", { n: "1" });
+      return {
+        timeZone: zone.value.trim(),
+        includePrivate: consent.checked,
+        jingles: { playlist: jingles.value, every: on ? Number(every.value) : 0, onTheHour: on && hourly.checked },
+      };
+    },
+  });
+  onSubmit(form, {
+    send: async (_, keepUnsaved) => {
+      const mine = fields.read();
+      const saved = await save((latest) => fields.resolve(mine, settingsOf(latest))).catch((error: unknown) => {
+        throw mistakeIn(form, error);
+      });
+      if (!saved) return keepUnsaved();
+      fields.saved(mine);
+      return "form.saved";
+    },
+  });
+
+  const frame = panel("schedule-settings", "station.options", form);
+  return {
+    element: el("div", { class: "settings" }, frame.element),
+    show(saved: Schedule): void {
+      say(frame.state, saved.jingles?.playlist ? "station.jingles.on" : "station.jingles.off", {
+        zone: saved.timeZone,
+      });
+      fields.follow(settingsOf(saved));
     },
   };
 }

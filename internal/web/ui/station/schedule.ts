@@ -1,10 +1,13 @@
 // The page of a station's weekly schedule. Every change is saved at once.
 import { call, Failure } from "../api/call.ts";
 import { getPlaylistsOf, type Playlist } from "../api/playlists.ts";
+import { store, update } from "../api/revision.ts";
 import type { Reply } from "../api/types.ts";
 import { button, outcome } from "../buttons.ts";
 import { defaultZone } from "../calendar/zone.ts";
 import { el, find, refill } from "../dom.ts";
+import { Draft } from "../edit/conflict.ts";
+import { same } from "../edit/merge.ts";
 import { showFailure } from "../failure.ts";
 import { dateLocale, hush, say } from "../i18n.ts";
 import { whileSeen } from "../pages/common.ts";
@@ -50,7 +53,7 @@ class SchedulePage {
   private readonly clock = el("span", { class: "hint" });
   private readonly problem = el("div", { id: "schedule-problem", class: "notice", role: "status" });
   private readonly grid = new WeekGrid({
-    edit: (index) => this.edit(this.schedule, index),
+    edit: (index) => this.edit(this.schedule, this.schedule, index),
     add: (day, hour) => this.create({ days: [day] }, hour),
   });
   private readonly suggestion: HTMLElement;
@@ -65,8 +68,8 @@ class SchedulePage {
     this.schedule = emptySchedule(siteZone);
     this.settings = scheduleSettings(
       playlists,
-      (settings) => this.save({ ...this.schedule, ...settings }),
-      () => this.store(null),
+      (resolve) => this.save((latest) => ({ ...latest, ...resolve(latest) })),
+      (form) => this.prepareClear(form),
     );
     this.suggestion = this.suggestMusic();
     this.add.addEventListener("click", () => this.create({}));
@@ -97,8 +100,12 @@ class SchedulePage {
     );
   }
 
+  private orEmpty(value: Schedule | null): Schedule {
+    return value ?? emptySchedule(this.siteZone);
+  }
+
   private show({ value, status }: Setting<Schedule>): void {
-    this.schedule = value ?? emptySchedule(this.siteZone);
+    this.schedule = this.orEmpty(value);
     this.suggestion.hidden = this.schedule.slots.length > 0;
     this.settings.element.hidden = value === null;
     this.settings.show(this.schedule);
@@ -115,7 +122,7 @@ class SchedulePage {
   private offerToResume(url: string): Node[] {
     const result = outcome();
     const resume = button("suspended.resume", "", result, async () => {
-      const isSaved = await this.save({ ...this.schedule, resumeUrl: url });
+      const isSaved = await this.save((latest) => ({ ...latest, resumeUrl: url }));
       if (isSaved) this.add.focus(); // the button is gone
     });
     return [text("p", "suspended.url", {}, { url }), resume, result];
@@ -149,22 +156,25 @@ class SchedulePage {
     const { slots } = this.schedule;
     const show = slots.some((slot) => !slot.show); // music comes first, and then the shows
     const slot = { name: "", days: [], start: fullHour(hour), end: fullHour(hour + 1), playlist: "", show, ...fields };
-    this.edit({ ...this.schedule, slots: [...slots, slot] }, slots.length, "new");
+    this.edit(this.schedule, { ...this.schedule, slots: [...slots, slot] }, slots.length, "new");
   }
 
-  private edit(draft: Schedule, index: number, mode?: "new" | "blocking"): void {
-    const slot = draft.slots[index];
+  /** @param wanted is base with the user's changes so far */
+  private edit(base: Schedule, wanted: Schedule, index: number, mode?: "new" | "blocking"): void {
+    const slot = wanted.slots[index];
     if (!slot) return;
+    const draft = new Draft(base);
     editSlot({
       slot,
       isNew: mode === "new",
       blocking: mode === "blocking",
-      includePrivate: draft.includePrivate,
+      includePrivate: wanted.includePrivate,
       playlists: this.playlists,
       presenters: this.presenters,
-      save: async (edited, includePrivate) => {
-        const slots = draft.slots.flatMap((other, i) => (i === index ? (edited ?? []) : other));
-        if (!(await this.save({ ...draft, slots, includePrivate }, edited && index))) return;
+      save: async (form, edited, includePrivate) => {
+        const slots = wanted.slots.flatMap((other, i) => (i === index ? (edited ?? []) : other));
+        if (!(await this.save((latest) => draft.resolve(form, { ...wanted, slots, includePrivate }, latest), edited)))
+          return;
         closeEditor();
         ((edited && this.grid.buttonOf(index)) ?? this.add).focus({ preventScroll: mode === "new" });
       },
@@ -172,27 +182,37 @@ class SchedulePage {
   }
 
   /**
-   * Stores a schedule. If the server rejects an entry other than the edited one, as it does after a playlist was
-   * deleted, save opens that entry and returns false. The draft is then stored with the correction.
+   * Stores a change of the latest schedule. If the server rejects an entry other than the edited one, as it does after
+   * a playlist was deleted, save opens that entry and returns false. The change is then stored with the correction.
    */
-  private async save(draft: Schedule, edited?: number): Promise<boolean> {
+  private async save(change: (latest: Schedule) => Schedule, edited?: Slot): Promise<boolean> {
+    let [base, wanted] = [this.schedule, this.schedule];
     try {
-      await this.store(draft);
+      await this.store((latest) => {
+        base = latest;
+        wanted = change(latest);
+        return wanted;
+      });
       return true;
     } catch (error) {
       const index = rejectedSlot(error);
-      if (index === undefined || index === edited) throw error;
+      if (index === undefined || (edited && same(wanted.slots[index], edited))) throw error;
       closeEditor();
-      this.edit(draft, index, "blocking");
+      this.edit(base, wanted, index, "blocking");
       return false;
     }
   }
 
-  private async store(json: Schedule | null): Promise<void> {
-    const saved = await call<Setting<Schedule> | undefined>(
-      json ? "PUT" : "DELETE",
-      `${this.api}/schedule`,
-      json ? { json } : {},
+  /** Returns the function that removes the schedule, unless it has changed since this call. */
+  private prepareClear(form: HTMLFormElement): () => Promise<void> {
+    const draft = new Draft<Schedule | null>(this.schedule);
+    return () => this.store((latest) => draft.resolve(form, null, latest));
+  }
+
+  private async store(change: (latest: Schedule) => Schedule | null): Promise<void> {
+    const url = `${this.api}/schedule`;
+    const saved = await update(url, ({ value }: Setting<Schedule>, revision) =>
+      store<Setting<Schedule> | undefined>(url, change(this.orEmpty(value)), revision),
     );
     this.saves++;
     this.show(saved ?? { value: null, status: [] });

@@ -42,7 +42,7 @@ interface Editing {
   playlists: Playlist[];
   presenters: string[];
   /** Stores the entry, or removes it if it is undefined, and closes the dialog. */
-  save: (slot: Slot | undefined, includePrivate: boolean) => Promise<void>;
+  save: (form: HTMLFormElement, slot: Slot | undefined, includePrivate: boolean) => Promise<void>;
 }
 
 export function editSlot({ slot, isNew, blocking, includePrivate, playlists, presenters, save }: Editing): void {
@@ -71,9 +71,9 @@ export function editSlot({ slot, isNew, blocking, includePrivate, playlists, pre
         args,
       })
     )
-      await save(undefined, consent.checked);
+      await save(form, undefined, consent.checked);
   });
-  const form = el(
+  const form: HTMLFormElement = el(
     "form",
     { class: "form" },
     blocking && text("p", "station.slot.blocking", { class: "notice", role: "alert" }),
@@ -120,7 +120,7 @@ export function editSlot({ slot, isNew, blocking, includePrivate, playlists, pre
         shuffle: shuffle.checked && playlist.value !== "",
         url: url.value.trim(),
       };
-      await save(edited, consent.checked).catch((error: unknown) => {
+      await save(form, edited, consent.checked).catch((error: unknown) => {
         throw mistakeIn(form, error);
       });
     },

@@ -2,9 +2,11 @@
 import { summarize } from "../admin/summary.ts";
 import { call } from "../api/call.ts";
 import { pollUntil } from "../api/restart.ts";
+import { basedOn, update } from "../api/revision.ts";
 import type { Body, Reply } from "../api/types.ts";
 import { confirmed } from "../confirm.ts";
 import { find } from "../dom.ts";
+import { Draft } from "../edit/conflict.ts";
 import { showFailure } from "../failure.ts";
 import { addReveal, field, Mistake, onSubmit, showFilled } from "../form.ts";
 import { type Key, number, say, t } from "../i18n.ts";
@@ -74,6 +76,10 @@ function read(form: HTMLFormElement): Body<"setBucket"> {
   return setting;
 }
 
+function locationOf({ endpoint, bucket, region, prefix, pathStyle }: State): Body<"setBucket"> {
+  return { endpoint, bucket, region, prefix, pathStyle: pathStyle || !endpoint };
+}
+
 /** Asks about each consequence of a change that has passed its test. */
 async function confirmChange(result: Result): Promise<boolean> {
   const ask = (topic: "leave" | "unknown") =>
@@ -88,6 +94,13 @@ export function startBucket(nodeQuery: string): void {
   const url = (action = "") => `/api/v1/shoal/storage/bucket${action}${nodeQuery}`;
   const getState = () => call<State>("GET", url());
 
+  let draft = new Draft<Body<"setBucket"> | null>(null);
+
+  function show(state: State): void {
+    fill(form, state);
+    draft = new Draft<Body<"setBucket"> | null>(locationOf(state));
+  }
+
   async function test(json: Body<"setBucket">): Promise<Result> {
     const detail = find("#bucket-detail");
     detail.textContent = "";
@@ -99,18 +112,23 @@ export function startBucket(nodeQuery: string): void {
   }
 
   async function send(pressed: HTMLElement | null, keepUnsaved: () => void): Promise<Key | undefined> {
-    const json = pressed?.id === "bucket-remove" ? {} : read(form);
-    const result = await test(json);
     if (pressed?.id === "bucket-test") {
+      await test(read(form));
       keepUnsaved();
       return "bucket.works";
     }
-    if (!(await confirmChange(result))) {
+    const mine = pressed?.id === "bucket-remove" ? null : read(form);
+    const isSaved = await update(url(), async (latest: State, revision) => {
+      const json = draft.resolve(form, mine, locationOf(latest), { names: keyFields }) ?? {};
+      if (!(await confirmChange(await test(json)))) return false;
+      await call("PUT", url(), { json, headers: basedOn(revision), patience: testTimeout });
+      return true;
+    });
+    if (!isSaved) {
       keepUnsaved();
       return undefined;
     }
-    await call("PUT", url(), { json, patience: testTimeout });
-    fill(form, await pollUntil(getState, (state) => !state.pending || state.streams > 0));
+    show(await pollUntil(getState, (state) => !state.pending || state.streams > 0));
     return "form.saved";
   }
 
@@ -132,7 +150,7 @@ export function startBucket(nodeQuery: string): void {
     applyNow().catch((error: unknown) => showFailure(find("#failure"), error));
   });
   void showFilled(form, async () => {
-    fill(form, await getState());
+    show(await getState());
     // The page's own poll reports an unreachable node.
     whileSeen(pollInterval, () => getState().then(showState));
   });

@@ -1,10 +1,13 @@
 // A stream's title and who may watch it, in the studio's Settings tab.
 
+import { path } from "../api/call.ts";
 import { type Live, privacy } from "../api/lives.ts";
-import type { Studio } from "../api/studio.ts";
+import { basedOn, update } from "../api/revision.ts";
+import { getStudio, type Studio } from "../api/studio.ts";
 import { changeVideo } from "../api/videos.ts";
 import { PrivacyChoice, privacyWords } from "../choices.ts";
 import { find } from "../dom.ts";
+import { SharedFields } from "../edit/shared-fields.ts";
 import { reportFailure } from "../failure-notice.ts";
 import { field, onSubmit } from "../form.ts";
 import { say } from "../i18n.ts";
@@ -13,10 +16,26 @@ import { addDefaultLink } from "../sharing/default-link.ts";
 import { askAboutEarlierPart } from "./earlier-part.ts";
 import { isOpen } from "./status.ts";
 
+type Value = { name: string; privacy: PrivacyChoice["value"]; passwords?: string[] | undefined };
+
+function fieldsOf(live: Live): Value {
+  return { name: live.name, privacy: live.privacy ?? privacy.public };
+}
+
 export class Basics {
   private readonly form = find<HTMLFormElement>("#basics-form");
   private readonly name = field(this.form, "name");
   private readonly who = new PrivacyChoice(this.form, privacy.private, false);
+  private readonly fields = new SharedFields<Value>(this.form, {
+    secrets: ["passwords"],
+    fill: (value) => {
+      this.name.value = value.name;
+      if (value.privacy === this.who.value) return;
+      this.who.value = value.privacy;
+      this.who.saved();
+    },
+    read: () => ({ name: this.name.value.trim(), privacy: this.who.value, passwords: this.who.typed() }),
+  });
   private live: Live | undefined;
   private running = false;
 
@@ -31,7 +50,6 @@ export class Basics {
     });
   }
 
-  /** A field keeps what was typed until its value changes on the server. */
   show(studio: Studio): void {
     const { live, declared } = studio;
     this.running = isOpen(studio);
@@ -41,32 +59,33 @@ export class Basics {
       panel.hidden = declared;
       say(find(".setting-state", panel), privacyWords[live.privacy ?? privacy.public]);
     }
-    if (live.name !== this.live?.name) this.name.value = live.name;
-    if (live.privacy && live.privacy !== this.live?.privacy) {
-      this.who.value = live.privacy;
-      this.who.saved();
-    }
+    this.fields.follow(fieldsOf(live));
     this.live = live;
   }
 
   /** Resolves to false if the owner cancels. */
   private async save(live: Live): Promise<boolean> {
-    const name = this.name.value.trim();
-    const who = this.who.value;
-    const videoPasswords = this.who.typed();
-    // Resending an unchanged privacy could undo a restriction that someone else has just made.
-    const changesAccess = who !== live.privacy || videoPasswords !== undefined;
-    const widens = this.running && live.privacy && isMorePublic(who, live.privacy);
+    const mine = this.fields.read();
+    const widens = this.running && live.privacy && isMorePublic(mine.privacy, live.privacy);
     const earlierPart = widens ? await askAboutEarlierPart() : "closed";
     if (!earlierPart) return false;
-    await changeVideo(live.uuid, {
-      name,
-      ...(changesAccess && { privacy: who }),
-      ...(videoPasswords && { videoPasswords }),
-      ...(earlierPart === "open" && { openEarlierPart: true }),
+    const change = await update(path`/api/v1/videos/${live.uuid}`, async (_, revision) => {
+      const theirs = fieldsOf((await getStudio(live.uuid)).live);
+      const { name, privacy: who, passwords } = this.fields.resolve(mine, theirs);
+      const videoPasswords = who === privacy.protected ? passwords : undefined;
+      const json = {
+        ...(name !== theirs.name && { name }),
+        ...((who !== theirs.privacy || videoPasswords) && { privacy: who }),
+        ...(videoPasswords && { videoPasswords }),
+        ...(earlierPart === "open" && { openEarlierPart: true }),
+      };
+      await changeVideo(live.uuid, json, basedOn(revision));
+      return json;
     });
     this.who.saved();
-    if (changesAccess && who === privacy.public) await addDefaultLink(live.uuid, name, who).catch(reportFailure);
+    this.fields.saved({ ...mine, passwords: undefined });
+    if (change.privacy === privacy.public)
+      await addDefaultLink(live.uuid, mine.name, privacy.public).catch(reportFailure);
     return true;
   }
 }

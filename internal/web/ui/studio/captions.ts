@@ -9,8 +9,9 @@ import { language } from "../i18n.ts";
 import { namedLanguages } from "../languages/menu.ts";
 import { addressFor } from "../share.ts";
 import "../words/livecaptions.ts";
-import { type MakePanel, row, settingPanel, text } from "./panel.ts";
+import { type MakePanel, row, text } from "./panel.ts";
 import { secretField } from "./secret.ts";
+import { settingPanel } from "./setting-panel.ts";
 
 const make: MakePanel = async (context) => {
   const [codes, address] = await Promise.all([getLanguages(), addressFor(context.uuid)]);

@@ -6,8 +6,9 @@ import { el } from "../dom.ts";
 import { showFailure } from "../failure.ts";
 import { Mistake } from "../form.ts";
 import type { Key } from "../i18n.ts";
-import { type Context, type Panel, row, settingPanel, text } from "./panel.ts";
+import { type Context, type Panel, row, text } from "./panel.ts";
 import "../words/capture.ts";
+import { settingPanel } from "./setting-panel.ts";
 
 type Capture = SettingOf<"getCaptureSetting">;
 type CaptureNode = Reply<"listCaptureDevices">["nodes"][number];

@@ -2,7 +2,8 @@
 import { el, find } from "../dom.ts";
 import { say, span, t } from "../i18n.ts";
 import "../words/unattended.ts";
-import { type MakePanel, row, settingPanel } from "./panel.ts";
+import { type MakePanel, row } from "./panel.ts";
+import { settingPanel } from "./setting-panel.ts";
 
 const make: MakePanel = (context) => {
   const seconds = el("input", { name: "seconds", type: "number", min: "0", max: "3600", required: true });

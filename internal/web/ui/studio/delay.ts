@@ -3,7 +3,8 @@ import { call, fallBackTo, path } from "../api/call.ts";
 import type { Reply, SettingOf } from "../api/types.ts";
 import { el } from "../dom.ts";
 import "../words/delay.ts";
-import { type MakePanel, row, settingPanel } from "./panel.ts";
+import { type MakePanel, row } from "./panel.ts";
+import { settingPanel } from "./setting-panel.ts";
 
 const make: MakePanel = async (context) => {
   const hasPublicServer = await call<Reply<"getLine">>("GET", path`/api/v1/shoal/studio/${context.uuid}/line`).then(

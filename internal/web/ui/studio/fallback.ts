@@ -9,7 +9,8 @@ import { el, find, refill } from "../dom.ts";
 import { reportOutage } from "../failure-notice.ts";
 import { say, t } from "../i18n.ts";
 import "../words/unattended.ts";
-import { describeJob, type MakePanel, row, settingPanel, text } from "./panel.ts";
+import { describeJob, type MakePanel, row, text } from "./panel.ts";
+import { settingPanel } from "./setting-panel.ts";
 
 type Fallback = SettingOf<"getFallbackSetting">;
 
@@ -63,7 +64,8 @@ const make: MakePanel = (context) => {
     (listed ?? current).selected = true;
   }
 
-  const panel = settingPanel<Fallback>(context, {
+  select.dataset["field"] = "choice";
+  const panel = settingPanel<Fallback, Fallback & { choice: string }>(context, {
     name: "fallback",
     checks: "fallback",
     title: "panel.fallback.title",
@@ -73,16 +75,21 @@ const make: MakePanel = (context) => {
       row("panel.fallback.shuffle", shuffle),
       row("panel.fallback.private", includePrivate, "panel.fallback.private.hint"),
     ],
+    // A video and a playlist exclude each other, so they are one field.
+    convert: {
+      toForm: (value) => ({ ...value, choice: value.playlist ? `playlist:${value.playlist}` : `video:${value.video}` }),
+      toBody: ({ choice, shuffle, includePrivate }) => {
+        const [kind = "video", uuid] = choice.split(":");
+        select.name = kind; // so that the server's error points at this field
+        return { [kind]: uuid, shuffle, includePrivate };
+      },
+    },
     fill: (value) => {
-      choose(value ? (value.playlist ? `playlist:${value.playlist}` : `video:${value.video}`) : "");
+      choose(value?.choice ?? "");
       shuffle.checked = value?.shuffle ?? false;
       includePrivate.checked = value?.includePrivate ?? false;
     },
-    read: () => {
-      const [kind = "video", uuid] = select.value.split(":");
-      select.name = kind; // so that the server's error points at this field
-      return { [kind]: uuid, shuffle: shuffle.checked, includePrivate: includePrivate.checked };
-    },
+    read: () => ({ choice: select.value, shuffle: shuffle.checked, includePrivate: includePrivate.checked }),
     status: ({ status }) => {
       if (status[0]?.state === "waiting") say(find(".badge", panel.element), "panel.fallback.standby");
       refill(find(".feature-status", panel.element), status, () =>

@@ -2,8 +2,9 @@
 import type { SettingOf } from "../api/types.ts";
 import { el, refill } from "../dom.ts";
 import { say } from "../i18n.ts";
-import { type Context, describeJob, type JobStatus, type Panel, settingPanel, showState, text } from "./panel.ts";
+import { type Context, describeJob, type JobStatus, type Panel, showState, text } from "./panel.ts";
 import "../words/ladder.ts";
+import { settingPanel } from "./setting-panel.ts";
 
 type Ladder = SettingOf<"getLadderSetting">;
 
@@ -27,6 +28,7 @@ export default function ladderPanel(context: Context): Panel {
     fields: [el("fieldset", { class: "choices" }, text("legend", "panel.ladder.sizes"), choices), rungs],
     describe: (value) => value?.sizes.map((size) => `${size}p`).join(", "),
     applies: () => !choices.closest(".audio-only"),
+    redraws: true,
     fill: (value) => {
       const sizes = [...new Set([...usualSizes, ...(value?.sizes ?? [])])].sort((a, b) => b - a);
       choices.replaceChildren(

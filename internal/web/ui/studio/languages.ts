@@ -1,6 +1,7 @@
 // The panel that adds languages to a stream and hands out the interpreters' links.
 import { call, path } from "../api/call.ts";
 import { getNode } from "../api/lives.ts";
+import { store, update } from "../api/revision.ts";
 import type { Reply, SettingOf } from "../api/types.ts";
 import { button, outcome } from "../buttons.ts";
 import { confirmed } from "../confirm.ts";
@@ -145,13 +146,12 @@ class LanguagesPanel {
 
   /** Edits the latest list, which another member of the crew may have changed. */
   private async change(edit: (all: Change[]) => Change[]): Promise<void> {
-    const { value } = await call<Setting<Languages>>("GET", this.url);
-    const languages = edit(
-      value?.languages.map(({ key: _key, speaking: _speaking, record: _record, ...rest }) => rest) ?? [],
-    );
-    const saved = await (languages.length > 0
-      ? call<Setting<Languages>>("PUT", this.url, { json: { languages } })
-      : call<undefined>("DELETE", this.url));
+    const saved = await update(this.url, ({ value }: Setting<Languages>, revision) => {
+      const languages = edit(
+        value?.languages.map(({ key: _key, speaking: _speaking, record: _record, ...rest }) => rest) ?? [],
+      );
+      return store<Setting<Languages> | undefined>(this.url, languages.length > 0 ? { languages } : null, revision);
+    });
     this.saves++;
     this.draw(saved ?? { value: null, status: [] });
   }

@@ -5,7 +5,8 @@ import { Mistake } from "../form.ts";
 import { say } from "../i18n.ts";
 import "../words/pull.ts";
 import { cameraSound } from "./camera-sound.ts";
-import { describeJob, type MakePanel, row, settingPanel, text } from "./panel.ts";
+import { describeJob, type MakePanel, row, text } from "./panel.ts";
+import { settingPanel } from "./setting-panel.ts";
 import { markSuspended } from "./suspended.ts";
 
 type Source = SettingOf<"getPullSetting">;
@@ -61,6 +62,7 @@ const makePanel: MakePanel = (context) => {
     name: "pull",
     checks: "camera",
     source: true,
+    secrets: ["url", "username", "password"],
     title: "panel.pull.title",
     hint: context.admin ? "panel.pull.hint" : "panel.pull.hint.public",
     fields: [

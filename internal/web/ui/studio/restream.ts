@@ -8,23 +8,16 @@ import { Mistake } from "../form.ts";
 import { say } from "../i18n.ts";
 import { more } from "../parts/panel.ts";
 import "../words/restream.ts";
-import {
-  type Context,
-  describeJob,
-  type JobStatus,
-  jobState,
-  type Panel,
-  row,
-  settingPanel,
-  showState,
-  text,
-} from "./panel.ts";
+import { type Context, describeJob, type JobStatus, jobState, type Panel, row, showState, text } from "./panel.ts";
 import { icecastUrl, peerTubeUrl, presets, type Service, serviceOf } from "./restream-presets.ts";
+import { settingPanel } from "./setting-panel.ts";
 import { markSuspended } from "./suspended.ts";
 
 const maxTargets = 5;
 
 type Target = SettingOf<"getRestreamSetting">["targets"][number];
+/** A target as its fields hold it. */
+type Entry = { id: string; url: string; key?: string; enabled: boolean; keepFrame: boolean };
 
 class TargetFields {
   private readonly title = el("span");
@@ -50,17 +43,17 @@ class TargetFields {
     spellcheck: "false",
   });
   private readonly key = el("input", { type: "password", maxlength: "1000", autocomplete: "new-password" });
-  private readonly enabled = el("input", { type: "checkbox" });
-  private readonly keepFrame = el("input", { type: "checkbox" });
+  private readonly enabled = el("input", { type: "checkbox", "data-field": "enabled" });
+  private readonly keepFrame = el("input", { type: "checkbox", "data-field": "keepFrame" });
   private readonly keepFrameRow = more(
     row("panel.restream.keepFrame", this.keepFrame, "panel.restream.keepFrame.hint"),
   );
   readonly remove = text("button", "panel.restream.remove", { type: "button", class: "button" });
   readonly element: HTMLElement;
 
-  constructor(private readonly saved?: Target) {
+  constructor(private readonly saved?: Entry) {
     this.url.value = saved?.url ?? "";
-    this.enabled.checked = !saved?.paused;
+    this.enabled.checked = saved?.enabled ?? true;
     this.keepFrame.checked = saved?.keepFrame ?? false;
     this.keepFrameRow.classList.toggle("video-only", !this.keepFrame.checked);
     this.service.value = serviceOf(this.url.value) ?? "";
@@ -105,7 +98,7 @@ class TargetFields {
     this.service.focus();
   }
 
-  read(): object {
+  read(): Entry {
     if (this.service.value === "PeerTube") this.url.value = peerTubeUrl(this.url.value);
     if (this.service.value === "Icecast") this.url.value = icecastUrl(this.url.value);
     if (!/^\s*(rtmp|icecast)s?:\/\//i.test(this.url.value)) throw new Mistake(this.url, "panel.restream.invalid.url");
@@ -113,7 +106,7 @@ class TargetFields {
       id: this.saved?.id ?? "",
       url: this.url.value,
       key: this.key.value,
-      paused: !this.enabled.checked,
+      enabled: this.enabled.checked,
       keepFrame: this.keepFrame.checked,
     };
   }
@@ -146,7 +139,7 @@ export default function restream(context: Context): Panel {
     result,
   );
 
-  function create(saved?: Target): TargetFields {
+  function create(saved?: Entry): TargetFields {
     const target = new TargetFields(saved);
     target.remove.addEventListener("click", () => {
       draw(targets.filter((other) => other !== target));
@@ -167,7 +160,7 @@ export default function restream(context: Context): Panel {
     draw([...targets, target]);
     target.focus();
   });
-  const panel = settingPanel<{ targets: Target[] }>(context, {
+  const panel = settingPanel<{ targets: Target[] }, { targets: Entry[] }>(context, {
     name: "restream",
     checks: "restream",
     title: "panel.restream.title",
@@ -175,8 +168,24 @@ export default function restream(context: Context): Panel {
     fields: [takeover, list, el("div", {}, add)],
     off: "panel.restream.clear",
     describe: (value) => value?.targets.map(({ url }) => serviceOf(url) ?? url.split("/")[2]).join(", "),
+    secrets: ["key"],
+    redraws: true,
+    convert: {
+      toForm: (value) => ({
+        targets: value.targets.map(({ id, url, paused, keepFrame = false }) => ({
+          id,
+          url,
+          enabled: !paused,
+          keepFrame,
+        })),
+      }),
+      toBody: (form) =>
+        form.targets.length === 0
+          ? null
+          : { targets: form.targets.map(({ enabled, ...rest }) => ({ ...rest, paused: !enabled })) },
+    },
     fill: (value) => draw(value ? value.targets.map(create) : [create()]),
-    read: () => (targets.length === 0 ? null : { targets: targets.map((target) => target.read()) }),
+    read: () => ({ targets: targets.map((target) => target.read()) }),
     status: ({ status, value }) => {
       takeover.hidden = !status.some((job) => job.reason === "gateway");
       const suspended = value?.targets.filter((target) => target.suspended) ?? [];

@@ -4,7 +4,8 @@ import { el, find } from "../dom.ts";
 import { say } from "../i18n.ts";
 import { more } from "../parts/panel.ts";
 import "../words/unattended.ts";
-import { type MakePanel, row, settingPanel, text } from "./panel.ts";
+import { type MakePanel, row, text } from "./panel.ts";
+import { settingPanel } from "./setting-panel.ts";
 
 const lengths = [15, 30, 60, 120, 180, 240, 360, 720, 1440]; // minutes
 

@@ -1,9 +1,14 @@
 // The studio's settings form, and its warning about a replay that is more public than its stream.
+import { path } from "../api/call.ts";
 import { privacy } from "../api/lives.ts";
-import type { Studio } from "../api/studio.ts";
+import { store, update } from "../api/revision.ts";
+import { getStudio, type Studio } from "../api/studio.ts";
 import { changeLive } from "../api/videos.ts";
 import { LiveSettings, privacyWords } from "../choices.ts";
 import { find } from "../dom.ts";
+import { changedFields } from "../edit/merge.ts";
+import { namedControls } from "../edit/named-controls.ts";
+import { SharedFields } from "../edit/shared-fields.ts";
 import { showFailure } from "../failure.ts";
 import { field, onSubmit } from "../form.ts";
 import { say, t } from "../i18n.ts";
@@ -12,29 +17,39 @@ import { ReplayPrivacyField } from "../replayprivacy.ts";
 import { announce } from "./announce.ts";
 import { isOpen } from "./status.ts";
 
+/** The settings as the controls hold them. The time of absence is rounded to minutes. */
+function fieldsOf({ absenceTimeout = 0, saveReplay, takeover, live }: Studio) {
+  return {
+    absence: String(Math.ceil(absenceTimeout / 60)),
+    save: saveReplay,
+    takeover: String(takeover),
+    latencyMode: String(live.latencyMode ?? 1),
+  };
+}
+
+type Value = ReturnType<typeof fieldsOf>;
+
 export class Settings {
   private readonly form = find<HTMLFormElement>("#settings-form");
   private readonly replayPrivacy = new ReplayPrivacyField(this.form);
-  private filledAbsence: number | undefined;
-  private fields: LiveSettings | undefined;
-  private filledWith = "";
+  private readonly fields: SharedFields<Value>;
   private open = false;
 
   /** @param refresh reloads the studio's data */
   constructor(ref: string, refresh: () => Promise<unknown>) {
     find(".form-actions", this.form).before(more(find("#live-encoder")));
+    const { fill, read } = namedControls<Value>(this.form, ["absence", "save", "takeover", "latencyMode"]);
+    const controls = new LiveSettings(this.form);
+    this.fields = new SharedFields(this.form, {
+      read,
+      fill: (value) => {
+        fill(value);
+        controls.showRelevantFields();
+      },
+    });
     onSubmit(this.form, {
       send: async () => {
-        if (!this.fields) return;
-        const { saveReplay, absenceTimeout = 0, ...rest } = this.fields.value;
-        await changeLive(ref, {
-          ...rest,
-          ...(!this.open && { saveReplay }),
-          // The field rounds to minutes.
-          ...(absenceTimeout !== this.filledAbsence && { absenceTimeout }),
-          ...this.replayPrivacy.change,
-        });
-        this.filledAbsence = absenceTimeout;
+        await this.save(ref);
         this.replayPrivacy.markSaved();
         await refresh();
       },
@@ -54,20 +69,28 @@ export class Settings {
     });
   }
 
+  private async save(ref: string): Promise<void> {
+    const url = path`/api/v1/videos/live/${ref}`;
+    const mine = this.fields.read();
+    await update(url, async (_, revision) => {
+      const theirs = fieldsOf(await getStudio(ref));
+      const { absence, save, takeover, latencyMode } = changedFields(theirs, this.fields.resolve(mine, theirs));
+      const json = {
+        ...(absence !== undefined && { absenceTimeout: Number(absence) * 60 }),
+        ...(save !== undefined && !this.open && { saveReplay: save }),
+        ...(takeover && { takeover: Number(takeover) }),
+        ...(latencyMode && { latencyMode: Number(latencyMode) }),
+        ...this.replayPrivacy.change,
+      };
+      await store(url, json, revision);
+    });
+    this.fields.saved(mine);
+  }
+
   show(s: Studio): void {
     const { form } = this;
     this.open = isOpen(s);
-    const values = {
-      absenceTimeout: s.absenceTimeout ?? 0,
-      saveReplay: s.saveReplay,
-      takeover: s.takeover,
-      latencyMode: s.live.latencyMode,
-    };
-    if (JSON.stringify(values) !== this.filledWith && !form.contains(document.activeElement)) {
-      this.filledWith = JSON.stringify(values);
-      this.fields = new LiveSettings(form, values);
-      this.filledAbsence = this.fields.value.absenceTimeout;
-    }
+    this.fields.follow(fieldsOf(s));
     const locked = find("#settings-locked");
     locked.hidden = !s.declared && !this.open;
     say(locked, s.declared ? "live.declared" : "live.settings.running");

@@ -7,7 +7,8 @@ import { more } from "../parts/panel.ts";
 import "../words/capture.ts";
 import "../words/soundcard.ts";
 import { CardPicker } from "./card-picker.ts";
-import { type Context, type Panel, row, settingPanel } from "./panel.ts";
+import { type Context, type Panel, row } from "./panel.ts";
+import { settingPanel } from "./setting-panel.ts";
 
 type Output = SettingOf<"getSoundoutSetting">;
 

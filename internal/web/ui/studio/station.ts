@@ -6,7 +6,8 @@ import { el, find, refill } from "../dom.ts";
 import { addressFor } from "../share.ts";
 import { musicWarning } from "../station/music-warning.ts";
 import "../words/station.ts";
-import { type Context, type MakePanel, type Panel, row, settingPanel, text } from "./panel.ts";
+import { type Context, type MakePanel, type Panel, row, text } from "./panel.ts";
+import { settingPanel } from "./setting-panel.ts";
 
 /** Reports whether a stream is a station or could become one: it is permanent, and sends only audio. */
 async function offersStation({ uuid, studio }: Context): Promise<boolean> {
@@ -62,7 +63,7 @@ export async function stationPanel(context: Context): Promise<Panel> {
       ]);
     },
     // Saving the name must not dismiss the warning of a station from an earlier release.
-    read: () => ({ name: name.value, codec: codec.value, publish: publishChanged ? publish.value : undefined }),
+    read: () => ({ name: name.value, codec: codec.value, ...(publishChanged && { publish: publish.value }) }),
   });
 }
 

@@ -1,6 +1,6 @@
 // The studio's Talks tab, and the bar with Next talk above the preview.
 import { showAired } from "../afterwards/room.ts";
-import { decideTalk, getCrewProgram, type Program, saveProgram, startTalk, type Talk } from "../api/talks.ts";
+import { changeProgram, decideTalk, getCrewProgram, type Program, startTalk, type Talk } from "../api/talks.ts";
 import { getVideo } from "../api/videos.ts";
 import { el, find, refill } from "../dom.ts";
 import { showFailure } from "../failure.ts";
@@ -57,13 +57,20 @@ const make: MakePanel = ({ uuid }) => {
     draw(result);
   }
 
-  const saver = (edited: Program) => async (talks: Talk[]) => {
-    await change(saveProgram(uuid, edited.revision, talks));
+  async function save(edit: (latest: Talk[]) => Talk[]): Promise<void> {
+    let before: Talk[] = [];
+    await change(
+      changeProgram(uuid, (latest) => {
+        before = latest;
+        return edit(latest);
+      }),
+    );
     // Only a press turns the recording back on, so clearing the running talk's mark starts it again.
     const running = program?.now?.doNotRecord ? program.now.id : undefined;
-    const isMarked = (all: Talk[]) => all.find((talk) => talk.id === running)?.doNotRecord;
-    if (running && isMarked(edited.talks) && isMarked(talks) === false) await change(startTalk(uuid, running, running));
-  };
+    const isMarked = (all: Talk[] = []) => all.find((talk) => talk.id === running)?.doNotRecord;
+    if (running && isMarked(before) && isMarked(program?.talks) === false)
+      await change(startTalk(uuid, running, running));
+  }
 
   /** Ignores the second half of a double click, which would skip a talk. */
   async function start(talk: string, expect?: string): Promise<void> {
@@ -91,7 +98,7 @@ const make: MakePanel = ({ uuid }) => {
   // What appears by itself comes after the bar, so that Next talk does not move from under a finger.
   find("#console").before(bar, prompt.root, doubts.element, waiting.root, failure);
 
-  const add = button("talkedit.add", { id: "add-talk" }, (p) => editTalk(p.talks, undefined, saver(p)));
+  const add = button("talkedit.add", { id: "add-talk" }, (p) => editTalk(p.talks, undefined, save));
   const importButton = button("talkedit.import", { id: "import-talks" }, async () => {
     const { name, channel } = await getVideo(uuid);
     importTalks({ uuid, name, channel: channel.name }, () => change(getCrewProgram(uuid)));
@@ -126,9 +133,7 @@ const make: MakePanel = ({ uuid }) => {
     refill(list, [p.talks, p.now, language()], () =>
       listByDay(p.talks, p.now, (talk) => [
         rowButton("talkedit.begin", `start-${talk.id}`, talk.title, () => start(talk.id)),
-        rowButton("talkedit.edit", `edit-${talk.id}`, talk.title, (latest) =>
-          editTalk(latest.talks, talk, saver(latest)),
-        ),
+        rowButton("talkedit.edit", `edit-${talk.id}`, talk.title, (latest) => editTalk(latest.talks, talk, save)),
       ]),
     );
     if (focused && !focused.isConnected) document.getElementById(focused.id)?.focus();

@@ -2,6 +2,7 @@
 import { maxTalks, type Talk } from "../api/talks.ts";
 import { openDialog } from "../dialog.ts";
 import { el } from "../dom.ts";
+import { Draft } from "../edit/conflict.ts";
 import { Mistake, onSubmit } from "../form.ts";
 import { row, text } from "../studio/panel.ts";
 import { isRefused } from "./view.ts";
@@ -12,8 +13,21 @@ function toLocalInput(date: Date): string {
   return new Date(date.getTime() - date.getTimezoneOffset() * minute).toISOString().slice(0, 16);
 }
 
+/** A talk as the dialog shows it. Moving it and changing its length are then different changes. */
+type Entry = Omit<Talk, "end"> & { minutes: number };
+
+function toEntry({ end, ...talk }: Talk): Entry {
+  return { ...talk, minutes: (Date.parse(end) - Date.parse(talk.start)) / minute };
+}
+
+function toTalk({ minutes, ...entry }: Entry): Talk {
+  return { ...entry, end: new Date(Date.parse(entry.start) + Math.round(minutes * minute)).toISOString() };
+}
+
+type Save = (change: (latest: Talk[]) => Talk[]) => Promise<void>;
+
 /** Without a talk, the dialog adds one after the last. */
-export function editTalk(talks: Talk[], talk: Talk | undefined, save: (talks: Talk[]) => Promise<void>): void {
+export function editTalk(talks: Talk[], talk: Talk | undefined, save: Save): void {
   const model = talk ?? talks.at(-1);
   const title = el("input", { name: "title", required: true, maxlength: "200", value: talk?.title });
   const speakers = el("input", { name: "speakers", maxlength: "200", value: talk?.speakers });
@@ -40,21 +54,29 @@ export function editTalk(talks: Talk[], talk: Talk | undefined, save: (talks: Ta
       : row("talkedit.doNotRecord", doNotRecord, "talkedit.doNotRecord.hint"),
     el("div", { class: "form-actions" }, submit, remove),
   );
+  const [opened] = talks.filter(({ id }) => id === talk?.id).map(toEntry);
+  const shown = { start: start.value, minutes: minutes.value };
+  const draft = new Draft(opened ? [opened] : []);
+  // The fields round to minutes, so an untouched one keeps the saved value.
+  const read = (): Entry => ({
+    ...opened,
+    id: talk?.id ?? "",
+    title: title.value,
+    speakers: speakers.value,
+    abstract: abstract.value,
+    start: opened && start.value === shown.start ? opened.start : new Date(start.value).toISOString(),
+    minutes: opened && minutes.value === shown.minutes ? opened.minutes : minutes.valueAsNumber,
+    doNotRecord: doNotRecord.checked,
+  });
   onSubmit(form, {
     send: async (pressed) => {
-      if (!talk && talks.length >= maxTalks) throw new Mistake(title, "talkedit.tooMany", { n: String(maxTalks) });
-      const from = new Date(start.value);
-      const edited = {
-        id: talk?.id ?? "",
-        title: title.value,
-        speakers: speakers.value,
-        ...(abstract.value && { abstract: abstract.value }),
-        start: from.toISOString(),
-        end: new Date(from.getTime() + minutes.valueAsNumber * minute).toISOString(),
-        doNotRecord: doNotRecord.checked,
-      };
-      const replacement = pressed === remove ? [] : [edited];
-      await save(talk ? talks.flatMap((t) => (t.id === talk.id ? replacement : [t])) : [...talks, edited]);
+      const mine = pressed === remove ? [] : [read()];
+      await save((latest) => {
+        if (!talk && latest.length >= maxTalks) throw new Mistake(title, "talkedit.tooMany", { n: String(maxTalks) });
+        const theirs = latest.find(({ id }) => id === talk?.id);
+        const merged = draft.resolve(form, mine, theirs ? [toEntry(theirs)] : []).map(toTalk);
+        return theirs ? latest.flatMap((other) => (other === theirs ? merged : other)) : [...latest, ...merged];
+      });
       form.closest("dialog")?.close();
     },
   });

@@ -4,7 +4,8 @@ import { call } from "../api/call.ts";
 import type { Body, Reply } from "../api/types.ts";
 import { button, outcome } from "../buttons.ts";
 import { find } from "../dom.ts";
-import { onSubmit, showFilled } from "../form.ts";
+import { SharedForm } from "../edit/shared-form.ts";
+import { onSubmit } from "../form.ts";
 import { hush, say, t, time } from "../i18n.ts";
 import { choiceCards } from "../parts/choice-cards.ts";
 import "../words/updates.ts";
@@ -57,7 +58,6 @@ export function startCheck(isBoard: boolean, hasBoards: boolean): () => Promise<
     const { state, error } = await loadCheck(method);
     const mode = value?.mode ?? "off";
     const hasProblem = state === "review" || error !== "";
-    radio(mode).checked = true;
     radio("install")
       .closest("label")
       ?.toggleAttribute("hidden", !hasBoards && mode !== "install");
@@ -65,30 +65,31 @@ export function startCheck(isBoard: boolean, hasBoards: boolean): () => Promise<
     summarize("#check", () => [t(`updates.mode.${mode}`), zone, hasProblem && t("summary.problem")], hasProblem);
   }
 
-  async function save(): Promise<void> {
-    const mode = modes.find((name) => radio(name).checked) ?? "off";
-    if (mode === "off") {
-      await call("DELETE", settingUrl);
-    } else {
-      const { timeZone } = Intl.DateTimeFormat().resolvedOptions();
-      await call("PUT", settingUrl, { json: { mode, timeZone } satisfies Body<"putUpdatesSiteSetting"> });
-    }
-    await load("POST");
-  }
+  const shared = new SharedForm<Reply<"getUpdatesSiteSetting">, { mode: (typeof modes)[number] }>(form, {
+    url: settingUrl,
+    pick: ({ value }) => ({ mode: value?.mode ?? "off" }),
+    fill: ({ mode }) => {
+      radio(mode).checked = true;
+    },
+    read: () => ({ mode: modes.find((name) => radio(name).checked) ?? "off" }),
+    body: ({ mode }): Body<"putUpdatesSiteSetting"> | null =>
+      mode === "off" ? null : { mode, timeZone: Intl.DateTimeFormat().resolvedOptions().timeZone },
+  });
 
   const choices = modes.map(
     (value) => ({ value, title: `updates.mode.${value}`, hint: `updates.mode.${value}.hint` }) as const,
   );
   find("#check-intro").after(choiceCards("mode", "updates.check.choice", choices));
   find(".form-actions", form).append(checkNow);
-  onSubmit(form, { send: save, done: "form.saved" });
+  onSubmit(form, { send: () => shared.save().then(() => load("POST")), done: "form.saved" });
   form.append(failure);
   find("#release-command").hidden = isBoard;
   find("#release-command code").textContent = "sudo apt update && sudo apt install shoal";
   find("#check-settings").hidden = false;
-  void showFilled(form, async () => {
-    await load("GET");
-    if (radio("off").checked) find<HTMLDetailsElement>("#check").open = true;
-  });
+  void shared
+    .start(() => load("GET"))
+    .then(() => {
+      if (radio("off").checked) find<HTMLDetailsElement>("#check").open = true;
+    });
   return () => loadCheck("GET");
 }

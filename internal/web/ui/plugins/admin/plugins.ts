@@ -1,8 +1,7 @@
 // Installs, configures and removes plugins and themes.
 
-import { Failure, ignoreFailure } from "../../api/call.ts";
+import { Failure, ignoreFailure, path } from "../../api/call.ts";
 import {
-  configurePlugin,
   enablePlugin,
   type InstalledPlugin,
   installPlugin,
@@ -13,9 +12,11 @@ import {
   type SettingValue,
   type Translated,
 } from "../../api/plugins.ts";
+import { store } from "../../api/revision.ts";
 import { button, outcome, words } from "../../buttons.ts";
 import { confirmed } from "../../confirm.ts";
 import { el, find, refill } from "../../dom.ts";
+import { SharedForm } from "../../edit/shared-form.ts";
 import { reportOutage } from "../../failure-notice.ts";
 import { field, Mistake, onSubmit, showFilled } from "../../form.ts";
 import { language, say } from "../../i18n.ts";
@@ -100,7 +101,7 @@ function settingInput({ key, type, value }: PluginSetting): HTMLInputElement {
     color: { type: "color", value: String(value) },
     text: { maxlength: "500", value: String(value) },
   }[type];
-  return el("input", { "data-key": key, ...attributes });
+  return el("input", { "data-key": key, "data-field": key, ...attributes });
 }
 
 function settingValue(input: HTMLInputElement): SettingValue {
@@ -108,17 +109,31 @@ function settingValue(input: HTMLInputElement): SettingValue {
   return input.type === "number" ? input.valueAsNumber : input.value;
 }
 
-function settingsForm({ name, settings }: InstalledPlugin): HTMLElement {
+function settingsForm(plugin: InstalledPlugin): HTMLElement {
+  const { name, settings } = plugin;
   const inputs = settings.map((setting) => ({ setting, input: settingInput(setting) }));
   const save = words("button", "form.save", undefined, "button");
   save.setAttribute("type", "submit");
   const rows = inputs.map(({ setting, input }) => fieldRow(translate(setting.label) ?? setting.key, input));
   const form = el("form", { class: "form" }, ...rows, el("div", { class: "form-actions" }, save));
-  onSubmit(form, {
-    send: () => configurePlugin(name, Object.fromEntries(inputs.map((i) => [i.setting.key, settingValue(i.input)]))),
-    done: "form.saved",
+  const details = el("details", { class: "more" }, words("summary", "plugins.settings"), form);
+  const shared = new SharedForm<{ plugins: InstalledPlugin[] }, Record<string, SettingValue>>(form, {
+    url: "/api/v1/shoal/plugins",
+    put: (json, revision) => store(path`/api/v1/shoal/plugins/${name}/settings`, json, revision),
+    pick: ({ plugins }) =>
+      Object.fromEntries((plugins.find((p) => p.name === name) ?? plugin).settings.map((s) => [s.key, s.value])),
+    fill: (values) => {
+      for (const { setting, input } of inputs) {
+        if (input.type === "checkbox") input.checked = values[setting.key] === true;
+        else input.value = String(values[setting.key] ?? "");
+      }
+    },
+    read: () => Object.fromEntries(inputs.map((i) => [i.setting.key, settingValue(i.input)])),
+    body: (values) => values,
   });
-  return el("details", { class: "more" }, words("summary", "plugins.settings"), form);
+  shared.startWith({ plugins: [plugin] });
+  onSubmit(form, { send: () => shared.save(), done: "form.saved" });
+  return details;
 }
 
 async function install(archive: Blob): Promise<void> {

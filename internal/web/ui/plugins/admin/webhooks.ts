@@ -1,5 +1,7 @@
 // Configures webhooks and shows their deliveries.
 import { summarize } from "../../admin/summary.ts";
+import { path } from "../../api/call.ts";
+import { store } from "../../api/revision.ts";
 import {
   createWebhook,
   type Delivery,
@@ -9,7 +11,6 @@ import {
   testWebhook,
   updateWebhook,
   type Webhook,
-  type WebhookFields,
   type WebhookSecret,
   webhookEvents,
 } from "../../api/webhooks.ts";
@@ -17,6 +18,7 @@ import { button, outcome, words } from "../../buttons.ts";
 import { copyField } from "../../clipboard.ts";
 import { confirmed } from "../../confirm.ts";
 import { el, find, refill } from "../../dom.ts";
+import { SharedForm } from "../../edit/shared-form.ts";
 import { Mistake, onSubmit, showFilled } from "../../form.ts";
 import { language, say, t, time } from "../../i18n.ts";
 import { type Kept, keyed } from "../../keyed.ts";
@@ -96,10 +98,7 @@ function card(webhook: Webhook): Kept<Webhook> {
   const latest = el("div", { class: "webhook-latest", role: "status" });
   const history = el("div", { class: "form" });
   const earlier = el("details", { class: "more" }, words("summary", "webhooks.history"), history);
-  const form = webhookForm(webhook, async (fields) => {
-    await updateWebhook(id, fields);
-    await refresh();
-  });
+  const form = webhookForm(webhook);
   const editor = el("details", { class: "more" }, words("summary", "plugins.settings"), form);
   const { toggle, row } = actions(id, () => webhook);
   const node = el("section", { class: "sheet extension", "data-webhook": id });
@@ -123,7 +122,7 @@ function card(webhook: Webhook): Kept<Webhook> {
 }
 
 /** Returns the form that edits a webhook, or creates one if webhook is undefined. */
-function webhookForm(webhook: Webhook | undefined, save: (fields: WebhookFields) => Promise<void>): HTMLFormElement {
+function webhookForm(webhook?: Webhook): HTMLFormElement {
   const name = el("input", { name: "name", required: true, maxlength: "100", value: webhook?.name });
   const url = el("input", { name: "url", inputmode: "url", required: !webhook, maxlength: "2000" });
   const boxes = webhookEvents.map((value) => {
@@ -140,14 +139,37 @@ function webhookForm(webhook: Webhook | undefined, save: (fields: WebhookFields)
     el("fieldset", { class: "choices" }, words("legend", "webhooks.events"), ...boxes.map((b) => b.row)),
     el("div", { class: "form-actions" }, submit),
   );
+  const read = () => {
+    const events = boxes.filter((b) => b.input.checked).map((b) => b.input.value);
+    if (name.value.trim() === "") throw new Mistake(name, "form.missing");
+    if (events.length === 0) throw new Mistake(find("[type=checkbox]", form), "webhooks.events.none");
+    return { name: name.value.trim(), url: url.value, events };
+  };
+  const shared =
+    webhook &&
+    new SharedForm<{ webhooks: Webhook[] }, ReturnType<typeof read>>(form, {
+      url: "/api/v1/shoal/webhooks",
+      put: (json, revision) => store(path`/api/v1/shoal/webhooks/${webhook.id}`, json, revision),
+      secrets: ["url"],
+      pick: ({ webhooks }) => {
+        const saved = webhooks.find(({ id }) => id === webhook.id) ?? webhook;
+        return { name: saved.name, url: "", events: webhookEvents.filter((event) => saved.events.includes(event)) };
+      },
+      fill: (value) => {
+        name.value = value.name;
+        url.value = "";
+        for (const { input } of boxes) input.checked = value.events.includes(input.value);
+      },
+      read,
+    });
+  if (webhook) shared?.startWith({ webhooks: [webhook] });
   onSubmit(form, {
     send: async () => {
-      const events = boxes.filter((b) => b.input.checked).map((b) => b.input.value);
-      if (name.value.trim() === "") throw new Mistake(name, "form.missing");
-      if (events.length === 0) throw new Mistake(find("[type=checkbox]", form), "webhooks.events.none");
-      await save({ name: name.value.trim(), url: url.value || undefined, events });
-      if (webhook) url.value = "";
-      else form.reset();
+      if (shared) return shared.save().then(refresh);
+      const created = await createWebhook(read());
+      await refresh();
+      showSecret(created);
+      form.reset();
     },
     done: "form.saved",
     explain: (failure) => (failure.fields.includes("url") ? { key: "webhooks.url.invalid" } : undefined),
@@ -156,12 +178,7 @@ function webhookForm(webhook: Webhook | undefined, save: (fields: WebhookFields)
 }
 
 export function startWebhooks(): void {
-  const form = webhookForm(undefined, async (fields) => {
-    const created = await createWebhook({ ...fields, url: fields.url ?? "" });
-    await refresh();
-    showSecret(created);
-  });
-  find("#new-webhook").append(form);
+  find("#new-webhook").append(webhookForm());
   void showFilled(find("#webhook-section"), refresh);
   whileSeen(pollInterval, async () => {
     if (find("#webhooks").childElementCount > 0) await refresh();
