@@ -192,7 +192,14 @@ func TestTalks(t *testing.T) {
 			}
 		}
 		r.moveCut(one, -2) // from the private time before the talk
+		trimRevision := func() string {
+			return r.request("GET", "/api/v1/shoal/videos/"+two.UUID+"/trim", "", "").Header().Get("ETag")
+		}
+		seen := trimRevision()
 		r.moveCut(two, 6)
+		if now := trimRevision(); now == "" || now == seen {
+			t.Errorf("the trim's revision is %s after its cut has moved, and was %s", now, seen)
+		}
 		r.powerCut(time.Minute)
 		time.Sleep(70 * time.Second) // recovery has looked at the disk
 		r.expect("private[doors] Talk one[doors one two] Talk two[two] Talk three[three]")

@@ -125,4 +125,12 @@ func TestTwoTabs(t *testing.T) {
 	owner.get(trim).expect(object{"start": 2000})
 	second.Click("#save-bar button")
 	owner.await(trim, "start", 4000).expect(object{"uploadedThumbnail": true})
+	second.Wait(waitTimeout, formResult("#video-form", "Saved."))
+
+	t.Log("the replay is made private while its editor chooses another audience")
+	owner.put("/videos/"+replay, object{"privacy": private})
+	second.Do(fill("#video-form", map[string]string{"privacy": "2"}))
+	second.Click("#save-bar button")
+	second.Wait(waitTimeout, conflict("#video-form", "is now “Private”"))
+	owner.get("/videos/" + replay).expect(object{"privacy.id": private})
 }

@@ -113,6 +113,13 @@ export class AccessPart implements EditorPart {
     this.who.saved();
   }
 
+  /** Is like refresh, but throws a Mistake, once, if someone else has chosen another audience than the user. */
+  async checkConflict(): Promise<void> {
+    const draft = new Draft({ privacy: this.saved.privacy });
+    await this.refresh();
+    draft.resolve(this.form, { privacy: this.who.value }, { privacy: this.saved.privacy });
+  }
+
   /** Stores the privacy that the video needs during a Save. Reports whether that is a Private which nobody chose. */
   async restrict(restoresMedia: boolean): Promise<boolean> {
     const [from, to] = [this.saved.privacy, this.who.value];

@@ -55,7 +55,7 @@ export function startSave(form: HTMLFormElement, parts: Parts, onStored: () => P
     const steps = pendingSteps(parts);
     let isHidden = false;
     try {
-      if (access.hasChanges()) await access.refresh();
+      if (access.hasChanges()) await access.checkConflict();
       const stores = new Map<Step, () => Promise<void>>();
       for (const step of steps) stores.set(step, await step.part.prepare());
       isHidden = await access.restrict(media().trim?.restoresMedia() ?? false);
