@@ -20,6 +20,7 @@ import (
 	"shoal/internal/catalog/grants"
 	"shoal/internal/catalog/offline"
 	"shoal/internal/catalog/redate"
+	"shoal/internal/event/talks"
 	"shoal/internal/storage/trim"
 	"shoal/internal/sys/clock"
 )
@@ -92,6 +93,7 @@ func openDatabase(ctx context.Context, s *sockets) (_ *database, err error) {
 		InVenue:  n.venue.IsBoard,
 		Peers:    n.agent.OnlinePeers,
 		Open:     n.agent.Open,
+		Screen:   talks.Screening,
 
 		Broadcasts: &n.later.livesForQueue,
 		Calendar:   &n.later.calendarForQueue,

@@ -51,6 +51,7 @@ CREATE TABLE offline_dropped (
 func RegisterStaging(reg *state.Registry) {
 	reg.AddSchema(state.Schema{Package: stagedTable, Steps: []string{stagedTables + titleTables}})
 	reg.AddSince(state.CommandSet060, &stageEntries{}, &stagedBatch{})
+	reg.AddSince(state.CommandSet080, &screenedBatch{})
 }
 
 // batch commits a node's queue in one transaction, so that no other node sees a state in between.

@@ -1,6 +1,7 @@
 package offline
 
 import (
+	"encoding/json"
 	"errors"
 	"fmt"
 	"os"
@@ -184,6 +185,20 @@ func TestLargeQueueIsAppliedAtOnce(t *testing.T) {
 	if staged != 0 || err != nil {
 		t.Errorf("%d entries are still staged: %v", staged, err)
 	}
+}
+
+func TestScreeningCorpus(t *testing.T) {
+	own := func(reg *state.Registry) { reg.AddSince(state.CommandSet080, &screenedBatch{}) }
+	script := fsmtest.Script{Name: "offline-4", Run: func(t *testing.T, db *fsmtest.State) {
+		v := newEventOn(t, db, true)
+		v.runDay()
+		b := v.pending.Load().Batch
+		b.Preview = false
+		c := &screenedBatch{stagedBatch: stagedBatch{batch: b}, Withdrawals: []json.RawMessage{b.Commands[0].Command}}
+		_, err := db.Propose(t.Context(), c)
+		assert.NoError(t, err)
+	}}
+	fsmtest.CorpusOf(t, "testdata/screening", *update, registerEvent, own, script)
 }
 
 func TestStagingCorpus(t *testing.T) {

@@ -46,8 +46,7 @@ func (q *Queue) commit(ctx context.Context, evenIfEmpty bool) error {
 // batch that is too large for a cluster that cannot stage it.
 func (q *Queue) send(ctx context.Context, b batch) error {
 	var outcomes []outcome
-	// If b is too large for one Raft command, stage sends its leading entries ahead.
-	command, err := q.stage(ctx, b)
+	command, err := q.commitCommand(ctx, b)
 	if err == nil {
 		outcomes, err = state.Do[[]outcome](ctx, q.Node, command)
 	}
@@ -78,6 +77,26 @@ func (q *Queue) send(ctx context.Context, b batch) error {
 	}
 	q.removeCommitted(&b)
 	return nil
+}
+
+// commitCommand returns the command that commits b. If b is too large for one, it sends the leading entries
+// ahead.
+func (q *Queue) commitCommand(ctx context.Context, b batch) (state.Command, error) {
+	command, err := q.stage(ctx, b)
+	if err != nil {
+		return nil, err
+	}
+	withdrawals, err := q.screen(ctx, b)
+	if err != nil {
+		return nil, fmt.Errorf("screen replays: %w", err)
+	}
+	if len(withdrawals) == 0 {
+		return command, nil
+	}
+	if rest, ok := command.(*stagedBatch); ok {
+		b = rest.batch
+	}
+	return &screenedBatch{stagedBatch: stagedBatch{batch: b}, Withdrawals: withdrawals}, nil
 }
 
 // removeCommitted removes the entries of b from this node's queue, and keeps those added since. It

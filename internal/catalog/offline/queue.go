@@ -28,6 +28,8 @@ type Node interface {
 	// ReadPreview and RefreshPreviews are like those of fsm.Machine.
 	ReadPreview(latest func() state.Command, f func(state.Querier) error) error
 	RefreshPreviews(ctx context.Context, latest func() state.Command, onRefresh func())
+	// Consistent waits until the node has applied the cluster's latest changes.
+	Consistent(context.Context) error
 	// Isolated reports whether the node cannot reach a majority of the voters.
 	Isolated() bool
 	// Now returns the cluster's time.
@@ -48,6 +50,8 @@ type Options struct {
 	// Peers lists the other reachable nodes, and Open connects to one.
 	Peers func() []string
 	Open  rpc.Open
+	// Screen may be nil.
+	Screen ScreenFunc
 	// Broadcasts and Calendar are built later, because they use the Store. Both may be nil.
 	Broadcasts *late.Ref[Broadcasts]
 	Calendar   *late.Ref[Calendar]

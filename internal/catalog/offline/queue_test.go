@@ -40,6 +40,8 @@ func (b board) Isolated() bool                                            { retu
 func (b board) Now() time.Time           { return b.v.db.Now() }
 func (b board) Versions() state.Versions { return b.v.db.Machine().Versions() }
 
+func (b board) Consistent(context.Context) error { return nil }
+
 func (b board) Preview(c state.Command, f func(state.Querier, any, error) error) error {
 	return b.v.db.Machine().Preview(c, b.v.db.Now(), f)
 }

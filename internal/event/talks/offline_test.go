@@ -50,6 +50,8 @@ type board struct {
 func (b *board) Isolated() bool           { return !b.online }
 func (b *board) Versions() state.Versions { return b.Machine().Versions() }
 
+func (b *board) Consistent(context.Context) error { return nil }
+
 func (b *board) Preview(c state.Command, f func(state.Querier, any, error) error) error {
 	return b.Machine().Preview(c, b.Now(), f)
 }
@@ -75,12 +77,18 @@ func newBoard(t *testing.T, rooms, talksPerRoom int) (*board, []*venueRoom) {
 }
 
 func newBoardAt(t *testing.T, commandSet, rooms, talksPerRoom int) (*board, []*venueRoom) {
+	return newBoardWith(t, registerVenue, commandSet, rooms, talksPerRoom)
+}
+
+func newBoardWith(t *testing.T, register func(*state.Registry), commandSet, rooms, talksPerRoom int) (*board, []*venueRoom) {
 	reg := state.NewRegistry()
-	registerVenue(reg)
+	register(reg)
 	versions := reg.Versions()
 	versions.Commands = commandSet
-	b := &board{State: fsmtest.NewAt(t, registerVenue, versions), t: t, online: true}
-	options := offline.Options{Node: b, Self: "board", Registry: reg, Enabled: func() bool { return true }, Peers: func() []string { return nil }}
+	b := &board{State: fsmtest.NewAt(t, register, versions), t: t, online: true}
+	options := offline.Options{
+		Node: b, Self: "board", Registry: reg, Enabled: func() bool { return true }, Peers: func() []string { return nil }, Screen: Screening,
+	}
 	b.store, b.queue = offline.OpenWithQueue(options, filepath.Join(t.TempDir(), "offline.json"), slog.New(slog.DiscardHandler))
 	b.talks = New(b.queue, b.queue)
 	user, err := b.store.CreateUser(t.Context(), catalog.NewUser{

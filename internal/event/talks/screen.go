@@ -42,24 +42,45 @@ func (r *roomLog) session(uuid string) roomSession {
 // Screen makes the replays of a room that are next to a refused talk wait for a review, and keeps
 // viewers from rewinding a running session that is. It does nothing until all nodes support reviews.
 func (s *Store) Screen(ctx context.Context, stream int64, now time.Time) error {
-	c, err := state.Get(ctx, state.TableReader(s.reader, beforeReviewsTable), func(q state.Querier) (suspect, error) {
-		r, err := readRoomLog(ctx, q, stream, now)
-		if err != nil {
-			return suspect{}, err
-		}
-		return r.unstored(ctx, q, stream)
-	})
+	c, err := state.Get(ctx, s.reader, func(q state.Querier) (state.Command, error) { return Screening(ctx, q, stream, now) })
 	if err != nil {
 		return err
 	}
-	return s.proposeSuspicions(ctx, c)
+	if c != nil {
+		_, err = s.proposer.Propose(ctx, c)
+	}
+	return ignoreNotYet(err)
+}
+
+// Screening returns the command that Store.Screen would propose, or nil. It is an offline.ScreenFunc.
+func Screening(ctx context.Context, q state.Querier, stream int64, now time.Time) (state.Command, error) {
+	migrated, err := state.HasTable(ctx, q, beforeReviewsTable)
+	if !migrated {
+		return nil, err
+	}
+	r, err := readRoomLog(ctx, q, stream, now)
+	if err != nil {
+		return nil, err
+	}
+	c, err := r.unstored(ctx, q, stream)
+	if err != nil {
+		return nil, err
+	}
+	if c.isEmpty() {
+		return nil, nil
+	}
+	return c, nil
 }
 
 func (s *Store) proposeSuspicions(ctx context.Context, c suspect) error {
-	if len(c.Suspicions) == 0 && c.Running == "" {
+	if c.isEmpty() {
 		return nil
 	}
 	_, err := state.TableProposer(s.proposer, s.reader, beforeReviewsTable).Propose(ctx, c)
+	return ignoreNotYet(err)
+}
+
+func ignoreNotYet(err error) error {
 	if errors.Is(err, state.ErrNotYet) {
 		return nil
 	}

@@ -47,6 +47,8 @@ type suspect struct {
 
 func (suspect) Kind() string { return "talks.replays.suspect/1" }
 
+func (c suspect) isEmpty() bool { return len(c.Suspicions) == 0 && c.Running == "" }
+
 func (c suspect) Apply(tx *state.Tx) (any, error) {
 	if err := tx.RequireTable(beforeReviewsTable); err != nil {
 		return nil, err

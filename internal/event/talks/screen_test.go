@@ -245,3 +245,50 @@ func TestScreeningAfterUpgrade(t *testing.T) {
 	s.refuse("a")
 	s.expectPublic(replays, false, false, false)
 }
+
+func TestMergeHoldsNeighborsOfRefusalOnServer(t *testing.T) {
+	register := func(reg *state.Registry) {
+		registerVenue(reg)
+		RegisterEndings(reg)
+		RegisterDetails(reg)
+		RegisterParts(reg)
+		RegisterReviews(reg)
+		RegisterScreening(reg)
+	}
+	b, rooms := newBoardWith(t, register, state.CommandSet080, 1, 4)
+	room := rooms[0]
+	b.SetNow(room.program[0].Start)
+	first, err := b.store.BeginSession(b.ctx, catalog.NewSession{
+		Video: room.UUID, At: b.Now(), MaxLives: catalog.Unlimited, MaxUser: catalog.Unlimited,
+	})
+	assert.NoError(t, err)
+	room.session = first.UUID
+	var sessions []string
+	for i := range 3 {
+		b.nextTalk(room, i)
+		sessions = append(sessions, room.session)
+		b.Advance(time.Hour)
+	}
+	replayOf := func(r state.Reader, session string) catalog.Video {
+		id, err := state.Get(b.ctx, r, func(q state.Querier) (string, error) {
+			return state.Value[string](b.ctx, q, "replay", `SELECT replay FROM session WHERE uuid = ?`, session)
+		})
+		assert.NoError(t, err)
+		v, err := catalog.New(b, r).Video(b.ctx, id)
+		assert.NoError(t, err)
+		return v
+	}
+	_, err = b.store.UpdateVideo(b.ctx, replayOf(b.queue, sessions[1]).UUID, catalog.VideoChange{Name: new("Tides")})
+	assert.NoError(t, err)
+
+	room.program[2].DoNotRecord = true
+	b.save(New(b.State, b.State), room.ID, room.program)
+	b.reconnect()
+
+	if v := replayOf(b, sessions[0]); v.Privacy != catalog.Public {
+		t.Errorf("the first talk has privacy %v", v.Privacy)
+	}
+	if v := replayOf(b, sessions[1]); v.Privacy != catalog.Private || !v.MayContainRefusedTalk || v.Name != "Tides" {
+		t.Errorf("%q, before the refused talk, has privacy %v and mark %t", v.Name, v.Privacy, v.MayContainRefusedTalk)
+	}
+}

@@ -104,6 +104,8 @@ func (l *line) Propose(ctx context.Context, c state.Command) (any, error) {
 	return l.State.Propose(ctx, c)
 }
 
+func (l *line) Consistent(context.Context) error { return nil }
+
 func (l *line) Preview(c state.Command, f func(state.Querier, any, error) error) error {
 	return l.Machine().Preview(c, l.Now(), f)
 }
