@@ -27,7 +27,7 @@ func (n *features) attachChecks() {
 	n.checks.Add(admission.Viewers{Limiter: n.capacity, Lives: n.lives}.Check())
 	n.checks.Add(n.calendar.Check(localRecorder{n.streams}))
 	n.checks.Add(n.captions.SavingCheck())
-	n.checks.Add(n.talks.Check())
+	n.checks.Add(n.screener.Check())
 	n.checks.Add(n.talkStarter.OverrunCheck())
 
 	n.checks.Add(n.store.Checks()...)

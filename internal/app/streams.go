@@ -73,6 +73,7 @@ type streams struct {
 	register        *register.Register // persists streams and broadcasts
 	talkHolds       *talks.Holds
 	talkStarter     *talks.Starter
+	screener        *talks.Screener
 	programs        *program.Routes
 	legacyTalks     *legacytalks.Service
 	recorder        replay.Recorder
@@ -127,6 +128,7 @@ func newStreams(ctx context.Context, s *storage) (*streams, error) {
 	}
 	n.attachCaptions()
 	n.talkStarter = talks.NewStarter(talks.StarterOptions{Store: n.talks, Lives: n.lives, Holds: n.talkHolds})
+	n.screener = &talks.Screener{Starter: n.talkStarter, Now: n.cluster.Now, Log: n.log}
 	n.programs = n.newPrograms()
 	// In a cluster, outputs find streams through the relay, which can pull them from other nodes.
 	var playable relay.Lives = n.hub

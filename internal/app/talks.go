@@ -7,7 +7,6 @@ import (
 	"shoal/internal/api"
 	"shoal/internal/event/eventname"
 	"shoal/internal/event/program"
-	"shoal/internal/event/talks"
 	"shoal/internal/network/forward"
 	"shoal/internal/storage/legacytalks"
 )
@@ -33,7 +32,7 @@ func (n *streams) attachTalks() {
 	n.mount(n.programs)
 	n.mount(eventname.Routes{Store: n.eventNames})
 	n.serve(task("unrecorded talks", n.talkStarter.Run))
-	n.serve(task("reviews", talks.Screener{Starter: n.talkStarter, Now: n.cluster.Now, Log: n.log}.Run))
+	n.serve(task("reviews", n.screener.Run))
 	n.serve(task("postponed talks", n.legacyTalks.ReleaseHeld))
 	n.serve(task("talks during an upgrade", n.legacyTalks.RecordDuringUpgrade))
 }

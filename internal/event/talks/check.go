@@ -2,6 +2,7 @@ package talks
 
 import (
 	"context"
+	"fmt"
 	"time"
 
 	"shoal/cluster/state"
@@ -10,15 +11,23 @@ import (
 
 var talkInDoubt = &health.Reason{Code: "talk_in_doubt", Warning: true, Audience: health.Owners, Page: health.StudioPage}
 
-// Check reports each room in which a talk waits for a decision; see OpenDoubt.
-func (s *Store) Check() health.Check {
+// Check reports each room in which a talk waits for a decision; see OpenDoubt. Its result is unknown
+// while screening fails.
+func (s *Screener) Check() health.Check {
 	return health.Check{
 		Name:     "refusals",
 		Interval: 10 * time.Second, // it reads whole programs
 		Scope:    health.OfVideo,
 		Reasons:  []*health.Reason{talkInDoubt},
-		Observe:  s.observeDoubts,
+		Observe:  s.observe,
 	}
+}
+
+func (s *Screener) observe(ctx context.Context) ([]health.Result, error) {
+	if failure := s.failure.Load(); failure != nil && *failure != nil {
+		return nil, fmt.Errorf("screen replays: %w", *failure)
+	}
+	return s.Starter.opts.Store.observeDoubts(ctx)
 }
 
 func (s *Store) observeDoubts(ctx context.Context) ([]health.Result, error) {

@@ -2,8 +2,10 @@ package talks
 
 import (
 	"context"
+	"errors"
 	"log/slog"
 	"maps"
+	"sync/atomic"
 	"time"
 
 	"shoal/cluster/state"
@@ -20,6 +22,8 @@ type Screener struct {
 	Starter *Starter
 	Now     func() time.Time // the time with which sessions are dated
 	Log     *slog.Logger
+
+	failure atomic.Pointer[error] // of the last round
 }
 
 // roomState changes whenever the result of screening a room may have, except with time.
@@ -31,7 +35,7 @@ type roomState struct {
 }
 
 // Run screens the rooms until ctx ends.
-func (s Screener) Run(ctx context.Context) {
+func (s *Screener) Run(ctx context.Context) {
 	store := s.Starter.opts.Store
 	changes := state.Changes(ctx, store.reader)
 	screened := map[int64]roomState{}
@@ -41,9 +45,9 @@ func (s Screener) Run(ctx context.Context) {
 		if err != nil && ctx.Err() == nil {
 			s.Log.Warn("failed to list the rooms to screen", "error", err)
 		}
-		mustRepeat := err != nil
+		failure, hasLiveRoom := err, false
 		for _, r := range rooms {
-			mustRepeat = mustRepeat || r.isLive
+			hasLiveRoom = hasLiveRoom || r.isLive
 			if screened[r.stream] == r {
 				continue
 			}
@@ -53,12 +57,13 @@ func (s Screener) Run(ctx context.Context) {
 			}
 			if err != nil {
 				s.Log.Warn("failed to screen the replays of a room", "live", r.uuid, "error", err)
-				mustRepeat = true
+				failure = errors.Join(failure, err)
 				continue
 			}
 			screened[r.stream] = r
 		}
-		if timer == nil && (mustRepeat || changes == nil) {
+		s.failure.Store(&failure)
+		if timer == nil && (failure != nil || hasLiveRoom || changes == nil) {
 			timer = time.After(screenInterval)
 		}
 		select {
@@ -72,7 +77,7 @@ func (s Screener) Run(ctx context.Context) {
 	}
 }
 
-func (s Screener) screen(ctx context.Context, r roomState) error {
+func (s *Screener) screen(ctx context.Context, r roomState) error {
 	if err := s.Starter.opts.Store.Screen(ctx, r.stream, s.Now()); err != nil {
 		return err
 	}
