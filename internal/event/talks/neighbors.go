@@ -24,6 +24,8 @@ type take struct {
 	start, end time.Time
 }
 
+func (t take) length() time.Duration { return t.end.Sub(t.start) }
+
 // A turn is a run of takes under one talk.
 type turn struct {
 	takes    []take

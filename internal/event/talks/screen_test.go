@@ -292,3 +292,28 @@ func TestMergeHoldsNeighborsOfRefusalOnServer(t *testing.T) {
 		t.Errorf("%q, before the refused talk, has privacy %v and mark %t", v.Name, v.Privacy, v.MayContainRefusedTalk)
 	}
 }
+
+func TestTakenBack(t *testing.T) {
+	a, b := newTalk(9), newTalk(10)
+	for name, c := range map[string]struct {
+		seconds []int // of alternating takes, beginning with the first talk
+		want    []bool
+	}{
+		"just after the start":    {[]int{3, 6, 3600}, []bool{false, true, false}},
+		"just before the end":     {[]int{3500, 6, 100, 3600}, []bool{false, true, false, false}},
+		"twice":                   {[]int{3000, 6, 100, 4, 500}, []bool{false, true, false, true, false}},
+		"going back was the slip": {[]int{3600, 600, 5, 3000}, []bool{false, false, true, false}},
+	} {
+		r, at := roomLog{program: Program{Talks: []Talk{a, b}}}, a.Start
+		for i, seconds := range c.seconds {
+			end := at.Add(time.Duration(seconds) * time.Second)
+			r.takes = append(r.takes, take{talk: r.program.Talks[i%2].ID, start: at, end: end})
+			at = end
+		}
+		for i, want := range c.want {
+			if got := r.isTakenBack(i); got != want {
+				t.Errorf("%s: take %d is taken back: %t", name, i, got)
+			}
+		}
+	}
+}

@@ -63,13 +63,13 @@ func (s *Store) Withheld(ctx context.Context, session *Session, r Recording) (bo
 	if isUnattended && session.SavesReplay && state.RequireTable(ctx, s.reader, beforeReviewsTable) == nil {
 		return false, err
 	}
-	return len(found) > 0 || ranPast || room.isTakenBack(session.UUID) || session.Talk == "" && !isUnattended, err
+	isTakenBack := room.isTakenBack(slices.IndexFunc(room.takes, func(t take) bool { return t.recording == session.UUID }))
+	return len(found) > 0 || ranPast || isTakenBack || session.Talk == "" && !isUnattended, err
 }
 
-// isTakenBack reports whether the crew has started a session's talk by mistake, and has soon gone back to
-// the previous one. The session then shows the previous speaker.
-func (r *roomLog) isTakenBack(session string) bool {
-	i := slices.IndexFunc(r.takes, func(t take) bool { return t.recording == session })
+// isTakenBack reports whether the crew has started the talk of take i by mistake, and has soon gone back to
+// the previous one. The take then shows the previous speaker.
+func (r *roomLog) isTakenBack(i int) bool {
 	if i < 1 || i+1 >= len(r.takes) {
 		return false
 	}
@@ -79,7 +79,11 @@ func (r *roomLog) isTakenBack(session string) bool {
 		return false
 	}
 	planned := r.program.Talks[position]
-	return t.end.Sub(t.start) < planned.End.Sub(planned.Start)/clickThrough
+	if t.length() >= planned.End.Sub(planned.Start)/clickThrough {
+		return false
+	}
+	// The rest of an interrupted talk is also between two takes of the next one.
+	return t.length() < before.length() || !r.isTakenBack(i-1)
 }
 
 // hasPressOnDayOf reports whether the crew has started a talk on the day of a session.
