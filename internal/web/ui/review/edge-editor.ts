@@ -60,8 +60,8 @@ export class EdgeEditor {
       el("div", { class: "look-screen" }, video, this.excluded),
       this.unplayable,
       selection.timeline.root,
-      el("div", { class: "look-row" }, switches, this.playButton, selection.start.root, selection.end.root),
       this.createSteps(),
+      el("div", { class: "look-row" }, switches, this.playButton, selection.start.root, selection.end.root),
       selection.summary,
     );
     selection.load(trim, url);
