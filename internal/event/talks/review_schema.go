@@ -41,12 +41,11 @@ CREATE TABLE withheld_audience (
 const reviewViews = `
 -- Each suspicion with its recording's room (NULL once that is deleted) and own talk. It is lifted if the
 -- program now allows the talk, and nobody has started it as a refused one. The video is marked while one
--- of its suspicions marks it, as that of a refused talk's own recording does whenever it is private.
+-- of its suspicions marks it. A review counts only while the video stays published.
 CREATE VIEW replay_suspicion AS
-SELECT *, NOT lifted AND (NOT reviewed OR talk <> '' AND talk = own_talk AND is_private) AS marks FROM (
+SELECT *, NOT lifted AND (NOT reviewed OR coalesce(is_private, talk <> '' AND talk = own_talk)) AS marks FROM (
 	SELECT x.recording, x.talk, x.edge, x.reviewed, s.video_id AS room, coalesce(p.placement ->> 'talk', m.talk, '') AS own_talk,
-		coalesce((SELECT v.privacy FROM recording r CROSS JOIN video v ON v.id = r.video_id WHERE r.session = x.recording), 3) = 3
-			AS is_private,
+		(SELECT v.privacy = 3 FROM recording r CROSS JOIN video v ON v.id = r.video_id WHERE r.session = x.recording) AS is_private,
 		EXISTS (SELECT 1 FROM talk_program g CROSS JOIN json_each(g.talks) e
 			WHERE g.video_id = s.video_id AND e.value ->> 'id' = x.talk AND NOT e.value ->> 'doNotRecord')
 		AND NOT EXISTS (SELECT 1 FROM talk_mark WHERE video_id = s.video_id AND talk = x.talk AND unrecorded

@@ -58,7 +58,8 @@ func finishOnce(t *testing.T, db *fsmtest.State) {
 	// A later tab must not undo a restriction.
 	assert.NoError(t, n.update(seen.Video, catalog.VideoChange{Privacy: new(catalog.Private)}))
 	n.expectError(n.finish(seen), catalog.ErrReviewChanged)
-	n.expect(one, "private 59")
+	n.expect(one, "private 59 marked")
+	n.expectError(n.update(seen.Video, catalog.VideoChange{Privacy: new(catalog.Public)}), catalog.ErrRefusedTalk)
 }
 
 func TestOnlyTalksWait(t *testing.T) {
