@@ -45,7 +45,7 @@ func (r *Recording) Qualities() (all []Quality) {
 		if !IsAlternate(id) {
 			continue
 		}
-		summary := r.alternateSummary(id)
+		summary := r.summaryOf(id)
 		// The cap of half the duration keeps a very short recording from offering a nearly empty
 		// file.
 		maxShortfall := min(max(maxMissing, main.Duration*maxMissingPercent/100), main.Duration/2)
@@ -66,17 +66,6 @@ func (r *Recording) Qualities() (all []Quality) {
 	}
 	slices.SortFunc(all, func(a, b Quality) int { return cmp.Compare(b.Height, a.Height) })
 	return all
-}
-
-// alternateSummary sums up an alternate's runs, except for those that are empty or unreadable.
-func (r *Recording) alternateSummary(id media.RenditionID) Summary {
-	var summary Summary
-	for _, run := range r.Runs(id) {
-		if e, err := r.ExtentOf(run); err == nil && e.Segments > 0 {
-			summary.add(&run, e.Duration)
-		}
-	}
-	return summary
 }
 
 // Aligned pairs one keyframe interval of the main rendition with the matching segments of another

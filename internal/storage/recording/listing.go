@@ -140,23 +140,6 @@ func (l *Listing) Sum() uint32 {
 	return sum
 }
 
-// SummaryOf is like Recording.Summary, for listings. Bytes includes both media and indexes.
-func SummaryOf(all []Listing) Summary {
-	var s Summary
-	for i := range all {
-		l := &all[i]
-		if len(l.entries) == 0 {
-			continue
-		}
-		s.Bytes += l.Bytes() + headerSize + int64(len(l.entries))*entrySize
-		if l.Run.Rendition == media.Main {
-			last := &l.entries[len(l.entries)-1]
-			s.add(&l.Run, last.maxEnd-last.minDTS)
-		}
-	}
-	return s
-}
-
 // truncateRun truncates a run to its first n segments, or removes it if n is 0. The index is
 // truncated first, so that it never refers to missing media.
 func truncateRun(dir string, run *Run, n int) (err error) {

@@ -50,8 +50,7 @@ func (m *Manager) OpenFullLength(ctx context.Context, session string) (*recordin
 	if err != nil {
 		return nil, err
 	}
-	isShort := rec.Summary().Duration+durationTolerance < cataloged.Duration
-	if abandoned || isShort {
+	if abandoned || m.fallsShort(ctx, &cataloged, rec.Summary()) {
 		return nil, offlineErr
 	}
 	return rec, nil

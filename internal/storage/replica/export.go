@@ -88,11 +88,11 @@ func (m *Manager) export(
 	wantDuration time.Duration,
 	members []Node,
 ) (best *Export, unreachable []string) {
-	var bestDuration time.Duration
+	var longest recording.Summary
 	if rec, err := m.store.Open(session); err == nil {
-		bestDuration = rec.Summary().Duration
+		longest = rec.Summary()
 	}
-	complete := func() bool { return bestDuration > 0 && bestDuration+durationTolerance >= wantDuration }
+	complete := func() bool { return longest.Duration > 0 && reaches(longest, wantDuration) }
 	for _, holder := range m.possibleHolders(session, members) {
 		if complete() {
 			break
@@ -105,8 +105,8 @@ func (m *Manager) export(
 			continue
 		}
 		src.close()
-		if d := recording.SummaryOf(runs).Duration; d > bestDuration {
-			bestDuration, best = d, &Export{Session: session, Files: filesOf(session, runs), manager: m, holder: holder}
+		if s := recording.SummaryOf(runs); s.Duration > longest.Duration || reaches(s, wantDuration) {
+			longest, best = s, &Export{Session: session, Files: filesOf(session, runs), manager: m, holder: holder}
 		}
 	}
 	switch {

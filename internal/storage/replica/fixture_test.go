@@ -389,6 +389,12 @@ const length = 8
 // The clip of fallbackEpoch comes from a stream's fallback.
 const fallbackEpoch = 23
 
+// In the clip of overlappingEpoch, each segment's last frame reaches into the next segment, as audio does.
+const (
+	overlappingEpoch = 24
+	segmentOverlap   = 400 * time.Millisecond
+)
+
 const avcC180 = "0164000dffe1001a6764000dacd941419f9f0110000003001000000303c0f142996001000468efbcb0fdf8f800"
 
 // clips caches the clips by epoch.
@@ -434,6 +440,11 @@ func makeClip(t testing.TB, epoch uint64) []*media.Segment {
 		for f := range 50 {
 			dts := int64(n*50+f) * 3600
 			c := &media.Chunk{Track: 1, DTS: dts, Duration: 3600, Timescale: 90000, Independent: key && f == 0, Data: chunk(dts, key && f == 0, byte(epoch))}
+			if epoch == overlappingEpoch && f == 49 {
+				const defaultDurationOffset = 48 // in the tfhd box
+				c.Duration += 90 * segmentOverlap.Milliseconds()
+				binary.BigEndian.PutUint32(c.Data[defaultDurationOffset:], uint32(c.Duration))
+			}
 			p.Chunks = append(p.Chunks, c)
 			p.Size += len(c.Data)
 		}

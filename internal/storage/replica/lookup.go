@@ -5,7 +5,6 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"net/http"
 	"slices"
 	"sync"
 	"time"
@@ -19,8 +18,6 @@ import (
 const (
 	// lookupTimeout is the timeout for a lookup during a media request.
 	lookupTimeout = 2 * time.Second
-	// proxyAttempts is the maximum number of nodes that are tried for one request.
-	proxyAttempts = 3
 	// maxCachedLookups is the number of sessions whose replicas are cached, at about 200 bytes
 	// each.
 	maxCachedLookups = 4096
@@ -123,26 +120,6 @@ func (m *Manager) servableReplicas(session string) []Replica {
 		replicas = append(replicas, Replica{Session: session, Node: node, Complete: i == 0})
 	}
 	return replicas
-}
-
-// Pass proxies a request to a node that has the sessions' recordings. It returns false if no node
-// can serve the request, or if the request was itself proxied from another node. In that case
-// nothing has been written to w.
-func (m *Manager) Pass(w http.ResponseWriter, r *http.Request, sessions []string) bool {
-	if m.forwarder == nil || len(sessions) == 0 {
-		return false
-	}
-	for i, node := range m.Holders(sessions) {
-		if i == proxyAttempts || r.Context().Err() != nil {
-			break
-		}
-		err := m.forwarder.Pass(w, r, node)
-		if err == nil {
-			return true
-		}
-		m.log.Debug("failed to forward request", "node", node, "error", err)
-	}
-	return false
 }
 
 // Best finds the longest reachable replica of a recording, and returns its node and summary. It

@@ -156,7 +156,7 @@ type Manager struct {
 	failsToErase bool                  // eraseLanguages has failed, and that was logged
 	failing      bool                  // the last pass failed and was logged
 
-	knownComplete *lru.Cache[string, struct{}] // cached negative results of lacksSegments
+	knownComplete *lru.Cache[string, struct{}] // cached negative results of lacksSegments and fallsShort
 
 	mu                sync.Mutex
 	retries           map[string]retryState // backoff, by session

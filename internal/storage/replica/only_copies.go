@@ -209,7 +209,7 @@ func (c *comparison) contains(ctx context.Context, other string, r *catalog.Reco
 		}
 	}
 	summary := recording.SummaryOf(theirs)
-	return summary.Duration+durationTolerance >= r.Duration && summary.Bytes+sizeTolerance >= size
+	return reaches(summary, r.Duration) && summary.Bytes+sizeTolerance >= size
 }
 
 // listings returns a holder's indexes. It reuses the known listings that match.

@@ -9,7 +9,7 @@ import (
 
 // Stored is how much of a recording a node has.
 type Stored struct {
-	Duration time.Duration `json:"duration"` // of the main rendition
+	Duration time.Duration `json:"duration"` // of the main rendition, with its overlap (see reaches)
 	Bytes    int64         `json:"bytes"`    // including unfinished transfers
 }
 
@@ -17,7 +17,7 @@ type Stored struct {
 func (m *Manager) Stored(session string) (s Stored) {
 	if rec, err := m.store.Open(session); err == nil {
 		summary := rec.Summary()
-		s = Stored{Duration: summary.Duration, Bytes: summary.Bytes}
+		s = Stored{Duration: summary.Duration + summary.Overlap, Bytes: summary.Bytes}
 	}
 	if dir, err := m.store.StagingDir(session); err == nil {
 		files, _ := os.ReadDir(dir) // there usually is no such directory
@@ -54,8 +54,10 @@ func (m *Manager) TransferTo(ctx context.Context, session, node string, uncommit
 		return t, false
 	}
 	t.whole = Stored{Duration: cataloged.Duration, Bytes: cataloged.Bytes}
-	if local := m.Stored(session); local.Duration > t.whole.Duration {
-		t.whole = local
+	if rec, err := m.store.Open(session); err == nil {
+		if local := rec.Summary(); local.Duration > t.whole.Duration {
+			t.whole = Stored{Duration: local.Duration, Bytes: local.Bytes}
+		}
 	}
 	otherCopies, isInBucket := 0, false // counting only complete replicas
 	for _, r := range m.cachedReplicas(session) {

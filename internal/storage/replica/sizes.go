@@ -96,7 +96,7 @@ func (m *MediaInfo) remoteSizes(session string, section recording.Section) FileS
 			holders = []string{node}
 		}
 	}
-	for _, node := range holders[:min(len(holders), proxyAttempts)] {
+	for _, node := range holders {
 		sizes, err := queryNode[FileSizes](ctx, m.manager, node, request{Type: requestSizes, Session: session, Section: section})
 		if err != nil { // the node may run an older release
 			sizes.Main, err = queryNode[int64](ctx, m.manager, node, request{Type: requestDownloadSize, Session: session, Section: section})

@@ -5,16 +5,10 @@ import (
 	"errors"
 	"fmt"
 	"slices"
-	"time"
 
 	"shoal/internal/storage/blob"
 	"shoal/internal/storage/recording"
 )
-
-// durationTolerance is how much the durations of complete replicas may differ. Replicas may be
-// divided into files at different places, and audio and video overlap slightly at the end of each
-// file.
-const durationTolerance = 500 * time.Millisecond
 
 // Truncated reports whether this node lacks segments of a finished recording that another node may
 // have. That can happen after a failover or a restart. Unlike Better, it also counts nodes that are
@@ -44,7 +38,7 @@ func (m *Manager) Truncated(session string) bool {
 		localSummary = rec.Summary()
 	}
 	replicas := m.cachedReplicas(session)
-	isShort := localSummary.Duration+durationTolerance < cataloged.Duration
+	isShort := m.fallsShort(ctx, &cataloged, localSummary)
 	isRegisteredComplete := slices.ContainsFunc(replicas, func(replica Replica) bool { return replica.Node == m.self && replica.Complete })
 	hasLargerReplica := slices.ContainsFunc(replicas, func(replica Replica) bool {
 		return replica.Node != m.self && replica.Bytes > localSummary.Bytes

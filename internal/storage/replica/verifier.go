@@ -187,7 +187,7 @@ func (m *Manager) nextVerification(ctx context.Context, session, dir string, pre
 	summary := recording.SummaryOf(runs)
 	// A recording that is shorter than the catalog says is damaged, unless it is still being
 	// copied.
-	if summary.Duration+durationTolerance < cataloged.Duration && !m.isStillCopying(ctx, session, summary) {
+	if m.fallsShort(ctx, &cataloged, summary) && !m.isStillCopying(ctx, session, summary) {
 		err := fmt.Errorf("only %s of %s are stored", summary.Duration.Round(time.Second), cataloged.Duration.Round(time.Second))
 		return verification{stamp: result.stamp, damage: err}
 	}
