@@ -81,16 +81,17 @@ func (s *Service) PromoteAlone(context.Context) error {
 // Remove removes a node from the cluster, unless that node stores the only copy of a recording. It
 // implements control.Node.
 func (s *Service) Remove(ctx context.Context, id string) error {
-	if err := s.checkOnlyCopies(ctx, id); err != nil {
-		return err
-	}
-	return s.ForceRemove(ctx, id)
+	return s.remove(ctx, id, func(ctx context.Context) error { return s.checkOnlyCopies(ctx, id) })
 }
 
-// ForceRemove removes a node from the cluster even if recordings are lost with it, and cleans up
-// after the node. It implements control.Node.
+// ForceRemove removes a node from the cluster even if recordings are lost with it. It implements
+// control.Node.
 func (s *Service) ForceRemove(ctx context.Context, id string) error {
-	remaining, err := s.Agent.Remove(ctx, id)
+	return s.remove(ctx, id, func(context.Context) error { return nil })
+}
+
+func (s *Service) remove(ctx context.Context, id string, check func(context.Context) error) error {
+	remaining, err := s.Agent.Remove(ctx, id, check)
 	if err != nil {
 		return err
 	}

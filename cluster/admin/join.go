@@ -55,7 +55,10 @@ func (s *Service) Pair(ctx context.Context, discard bool) (control.Pairing, erro
 // disk is unavailable. The join could not move the recordings aside, and the new cluster would
 // import them as videos when the disk returns. If discards is false, there is nothing to check.
 func (s *Service) checkDiscard(discards bool) error {
-	if err := s.Store.Err(); err != nil && discards {
+	if !discards {
+		return nil
+	}
+	if err := s.Store.Err(); err != nil {
 		return fmt.Errorf("cannot set this node's recordings aside: %w", err)
 	}
 	return nil
@@ -99,8 +102,8 @@ type (
 // node's cluster, choose or replace its voter, and show what only one node stores.
 type JoinRoutes struct{ *Service }
 
-// Operations implements api.Routes.
-func (r JoinRoutes) Operations() []api.Operation {
+// OwnOperations returns the routes with which this node joins a cluster.
+func (r JoinRoutes) OwnOperations() []api.Operation {
 	return []api.Operation{
 		api.Handle(api.Operation{
 			ID:       "getJoinStatus",
@@ -131,6 +134,12 @@ func (r JoinRoutes) Operations() []api.Operation {
 			Access:  api.Admin,
 			Summary: "Get a pairing code with which a cluster can add this node.",
 		}, r.postPairing),
+	}
+}
+
+// Operations implements api.Routes.
+func (r JoinRoutes) Operations() []api.Operation {
+	return append(r.OwnOperations(),
 		api.Handle(api.Operation{
 			ID:      "addNode",
 			Method:  "POST",
@@ -168,7 +177,7 @@ func (r JoinRoutes) Operations() []api.Operation {
 			Summary: "Restart this node as the only voter, and remove the voter that is lost for good. " +
 				"Stream keys and sessions stay valid.",
 		}, r.postTakeover),
-	}
+	)
 }
 
 // getJoin reports whether this node has joined a cluster. It needs no authentication, because

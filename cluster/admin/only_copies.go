@@ -41,13 +41,6 @@ func (r JoinRoutes) getOnlyCopies(c *api.Call, q *onlyCopiesQuery, _ *api.None) 
 
 // checkOnlyCopies refuses to remove a node without which a recording would be lost.
 func (s *Service) checkOnlyCopies(ctx context.Context, id string) error {
-	online, offline := s.MediaNodes()
-	hasOtherNodes := s.Several() || len(online)+len(offline) > 1
-	if !hasOtherNodes || id == s.UnreachableVoter() {
-		// Agent.Remove, which runs next, refuses to remove the only node or an unreachable only
-		// voter. Skip the check, so that the user gets that error, which has better advice.
-		return nil
-	}
 	all, err := s.Replicas.OnlyCopies(ctx, id)
 	if err != nil {
 		return fmt.Errorf("check for recordings that only this node has: %w", err)

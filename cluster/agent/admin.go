@@ -36,8 +36,8 @@ func (a *Agent) Status(ctx context.Context, withHash bool) (control.Status, erro
 		out.Error = "This node's disk is not responding, so the node has disconnected from the cluster."
 	case status.Stalled:
 		out.Error = "This node's disk is not responding."
-	case status.Removed:
-		out.Error = "This node was removed from the cluster. Empty its data directory to use it again."
+	case status.Removed || a.IsRemoved():
+		out.Error = "This node was removed from the cluster. Join it again, or empty its data directory to use it elsewhere."
 	case status.DiskFull:
 		out.Error = "The disk is full: changes are rejected until space is freed."
 	}
@@ -107,6 +107,9 @@ func (a *Agent) Promote(ctx context.Context, id string) error {
 	if a.UnreachableVoter() != "" {
 		return errVoterUnreachable
 	}
+	if err := a.checkMayVote(ctx, id); err != nil {
+		return err
+	}
 	view := autopilotCluster{a}
 	pilotMembers, err := view.Members(ctx)
 	if err != nil {
@@ -164,46 +167,6 @@ func (a *Agent) requestPromotion(lostVoter string) error {
 	}
 	a.promotionRequested.Store(true)
 	return nil
-}
-
-// Remove removes a node from the cluster and returns the IDs of the remaining nodes. If an
-// administrator has made that node the only voter, this node first becomes the voter in its place.
-func (a *Agent) Remove(ctx context.Context, id string) (remaining []string, err error) {
-	if a.Standalone() {
-		return nil, ErrStandalone
-	}
-	records, err := a.members.Nodes(ctx)
-	if err != nil {
-		return nil, err
-	}
-	if len(records) < 2 {
-		return nil, errors.New("cannot remove the only node")
-	}
-	if id != "" && id == a.UnreachableVoter() {
-		return nil, errVoterUnreachable
-	}
-	if chosen, _ := a.ChosenVoter(ctx); chosen == id && a.votes(id) {
-		err = a.removeChosenVoter(ctx, id)
-	} else {
-		err = a.members.Remove(ctx, id)
-	}
-	if err != nil {
-		return nil, err
-	}
-	for _, n := range records {
-		if n.ID != id {
-			remaining = append(remaining, n.ID)
-		}
-	}
-	return remaining, nil
-}
-
-// SetDraining sets whether a node is draining. It does not wait for the node's streams to end.
-func (a *Agent) SetDraining(ctx context.Context, id string, draining bool) error {
-	if a.Standalone() {
-		return ErrStandalone
-	}
-	return a.members.Drain(ctx, id, draining)
 }
 
 // Token creates a join token. The first token also creates the cluster's certificate authority.

@@ -94,6 +94,9 @@ type Agent struct {
 
 	promotionRequested atomic.Bool
 
+	removed     chan struct{} // see Removed
+	removalOnce sync.Once
+
 	// These are nil on a standalone node.
 	udp         *net.UDPConn
 	creds       *join.Store
@@ -105,7 +108,7 @@ type Agent struct {
 // Open completes a pending join or forced promotion, opens the replicated state and connects to
 // the other nodes. The caller runs Node().Run and Run, and calls Close after both have returned.
 func Open(ctx context.Context, opts Options) (_ *Agent, err error) {
-	a := &Agent{opts: opts, log: opts.Log}
+	a := &Agent{opts: opts, log: opts.Log, removed: make(chan struct{})}
 	defer func() {
 		// If a file is damaged and the node has peers, set Member in the error. The operator is
 		// then told to rejoin the cluster instead of restoring a backup.
@@ -151,6 +154,9 @@ func Open(ctx context.Context, opts Options) (_ *Agent, err error) {
 	// The Raft node is passed twice, because it both proposes changes and reads the state.
 	a.id, a.members = a.node.Status().ID, members.New(a.node, a.node)
 	a.voterChoice = siteconfig.Cached[string](siteconfig.New(a.node, a.node), voterSetting)
+	if WasRemoved(opts.Data) {
+		a.markRemoved()
+	}
 	if !a.Standalone() {
 		a.connect()
 	}

@@ -18,7 +18,9 @@ import (
 	"shoal/cluster/ca"
 	"shoal/cluster/members"
 	"shoal/cluster/state"
+	"shoal/internal/catalog/siteconfig"
 	"shoal/internal/network/control"
+	"shoal/internal/sys/effect/precondition"
 	"shoal/internal/testkit/assert"
 )
 
@@ -31,6 +33,8 @@ func start(t *testing.T, name, data, address string) (a *Agent, stop func()) {
 	reg.Program = "test"
 	members.Register(reg)
 	members.RegisterRotation(reg)
+	precondition.Register(reg)
+	siteconfig.Register(reg)
 	a, err := Open(t.Context(), Options{
 		Data: data, Listen: address, Name: name, Registry: reg,
 		Log: slog.New(slog.NewTextHandler(t.Output(), nil)), Metrics: prometheus.NewRegistry(),
@@ -84,7 +88,7 @@ func TestStandalone(t *testing.T) {
 	}
 	_, openErr := a.Open(ctx, "other", "service")
 	_, tokenErr := a.Token(ctx, control.TokenRequest{})
-	_, removeErr := a.Remove(ctx, "other")
+	_, removeErr := a.Remove(ctx, "other", allowRemoval)
 	for name, err := range map[string]error{
 		"Open": openErr, "Token": tokenErr, "Remove": removeErr, "Join": a.Join(ctx, control.JoinRequest{}, false),
 		"Promote": a.Promote(ctx, "other"), "PromoteAlone": a.PromoteAlone(), "SetDraining": a.SetDraining(ctx, "other", true),
@@ -140,11 +144,13 @@ func TestJoinDrainRemove(t *testing.T) {
 	assert.NoError(t, first.SetDraining(t.Context(), second.ID(), true))
 	eventually.True(t, "the drained node gets no streams", func() bool { return second.RefusesEncoders() && len(first.Nodes()) == 0 })
 
-	if remaining, err := first.Remove(t.Context(), second.ID()); err != nil || !slices.Equal(remaining, []string{first.ID()}) {
-		t.Fatalf("Remove returned %v, %v", remaining, err)
+	remaining, err := first.Remove(t.Context(), second.ID(), allowRemoval)
+	assert.NoError(t, err)
+	if !slices.Equal(remaining, []string{first.ID()}) {
+		t.Fatalf("Remove returned %v", remaining)
 	}
 	eventually.True(t, "the node has left Raft", func() bool { return !first.Several() })
-	if _, err := first.Remove(t.Context(), first.ID()); err == nil {
+	if _, err := first.Remove(t.Context(), first.ID(), allowRemoval); err == nil {
 		t.Error("the only node was removed")
 	}
 }

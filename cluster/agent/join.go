@@ -99,7 +99,7 @@ func (a *Agent) checkCanJoin(ctx context.Context) error {
 	}
 	// A node that joined another node's cluster counts as a member even if its list of members is
 	// still empty. A node that created a cluster and is alone in it may join another cluster.
-	if len(all) > 1 || creds.Joined {
+	if len(all) > 1 || creds.Joined || a.IsRemoved() {
 		return &state.Refusal{
 			Code: "in_cluster",
 			Text: fmt.Sprintf("this node is already in a cluster (%.8s): remove it from that cluster and empty its data directory first",

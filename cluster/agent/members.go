@@ -209,6 +209,7 @@ func (a *Agent) trackMembers(ctx context.Context) error {
 				a.log.Warn("failed to switch to the new cluster CA; retrying", "error", err)
 			}
 		}
+		a.noteConnectedPeers(ctx)
 		if a.Several() && time.Since(lastAddressCheck) >= membershipPollInterval {
 			lastAddressCheck = time.Now()
 			if current := a.addresses(); !slices.Equal(current, addresses) {
@@ -231,6 +232,7 @@ func (a *Agent) trackMembers(ctx context.Context) error {
 		case <-ctx.Done():
 			// Save the latest list of members for the next start.
 			a.updatePeers(context.WithoutCancel(ctx))
+			a.noteConnectedPeers(context.WithoutCancel(ctx))
 			a.savePeers()
 			return nil
 		}

@@ -41,9 +41,10 @@ func (a *Agent) listen(ctx context.Context) error {
 			}
 			return generation
 		},
-		Behind: a.logLeftBehind,
-		Join:   func(c transport.JoinConn) { a.server.Serve(c) },
-		Pair:   a.servePairing, PairCertificate: a.pairingCertificate,
+		Behind:  a.logLeftBehind,
+		Refused: a.handleRefusal,
+		Join:    func(c transport.JoinConn) { a.server.Serve(c) },
+		Pair:    a.servePairing, PairCertificate: a.pairingCertificate,
 	}
 	opts.JoinAddress = a.Credentials().JoinAddress
 	if a.opts.ShareSocket != nil {

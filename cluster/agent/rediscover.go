@@ -103,7 +103,7 @@ func (a *Agent) Rejected() bool {
 	if a.Standalone() {
 		return false
 	}
-	if a.newerGeneration.Load() != 0 {
+	if a.IsRemoved() || a.newerGeneration.Load() != 0 {
 		return true
 	}
 	// Otherwise the node is rejected if no peer is connected and at least one has refused it.

@@ -26,6 +26,9 @@ const (
 type savedPeers struct {
 	Index uint64      `json:"index"`
 	Peers []join.Peer `json:"peers"`
+	// KnownBy lists the members that have accepted a connection with this node in Generation.
+	KnownBy    []string `json:"knownBy,omitempty"`
+	Generation uint64   `json:"generation,omitempty"`
 }
 
 // repairFiles verifies and repairs the files that the agent reads before the replicated state.
@@ -83,7 +86,7 @@ func (a *Agent) newestPeers(index uint64, peers []join.Peer) []join.Peer {
 		return peers
 	}
 	// Read the index again, because peers may include changes that were applied after index.
-	a.savedPeers, a.peersUnsaved = savedPeers{Index: a.node.Index(), Peers: peers}, true
+	a.savedPeers.Index, a.savedPeers.Peers, a.peersUnsaved = a.node.Index(), peers, true
 	return peers
 }
 

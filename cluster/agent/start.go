@@ -34,6 +34,7 @@ func (a *Agent) AwaitState(ctx context.Context, setUp func(context.Context) erro
 	err = a.node.Ready(waitCtx)
 	ready := err == nil
 	if ready {
+		a.noteConnectedPeers(ctx)
 		err = setUp(ctx)
 	}
 	// After a forced promotion, which makes this node the only voter, a marker file sets a.promoted at

@@ -3,10 +3,8 @@ package agent
 import (
 	"context"
 	"errors"
-	"fmt"
 	"net"
 	"slices"
-	"time"
 
 	"shoal/cluster"
 	"shoal/cluster/members"
@@ -14,7 +12,6 @@ import (
 	"shoal/internal/catalog/siteconfig"
 	"shoal/internal/network/listen"
 	"shoal/internal/network/nodes"
-	"shoal/internal/sys/retry"
 )
 
 const (
@@ -26,9 +23,12 @@ const (
 
 	// noChosenVoter is the ID for ChooseVoter that lets the autopilot choose the voters.
 	noChosenVoter = ""
-
-	handOverPollInterval = 100 * time.Millisecond
 )
+
+var errNodeDraining = &state.Refusal{
+	Code: "node_draining",
+	Text: "A draining node cannot become a voter. Return it to service first.",
+}
 
 // VoterDeclaration declares the setting that holds the chosen voter.
 var VoterDeclaration = siteconfig.PublishesNothing(voterSetting)
@@ -49,7 +49,6 @@ func (a *Agent) ChosenVoter(ctx context.Context) (string, error) {
 // It only stores the choice. The autopilot, which is the leader's background task that adjusts the
 // voters, carries it out within seconds. An empty ID lets the autopilot choose the voters again.
 func (a *Agent) ChooseVoter(ctx context.Context, id string) error {
-	settings := siteconfig.New(a.node, a.node)
 	all, err := a.Members(ctx)
 	i := slices.IndexFunc(all, func(n members.Node) bool { return n.ID == id })
 	switch {
@@ -60,7 +59,7 @@ func (a *Agent) ChooseVoter(ctx context.Context, id string) error {
 	case a.UnreachableVoter() != "":
 		return errVoterUnreachable
 	case id == noChosenVoter:
-		return settings.Delete(ctx, voterSetting)
+		return a.storeVoterChoice(ctx, id)
 	case i < 0:
 		return members.ErrNoMember
 	case all[i].Role != members.Media:
@@ -71,31 +70,35 @@ func (a *Agent) ChooseVoter(ctx context.Context, id string) error {
 	case a.node.Versions().Commands < voterCommandSet:
 		return state.ErrNotYet
 	}
+	if err := a.checkMayVote(ctx, id); err != nil {
+		return err
+	}
+	return a.storeVoterChoice(ctx, id)
+}
+
+// storeVoterChoice stores the chosen voter, or noChosenVoter, without any check.
+func (a *Agent) storeVoterChoice(ctx context.Context, id string) error {
+	settings := siteconfig.New(a.node, a.node)
+	if id == noChosenVoter {
+		return settings.Delete(ctx, voterSetting)
+	}
 	return settings.Set(ctx, voterSetting, id)
 }
 
-// removeChosenVoter moves the vote to this node, removes the old voter, and lets the autopilot choose
-// the voters again.
-func (a *Agent) removeChosenVoter(ctx context.Context, id string) error {
-	// The vote moves to this node, which must therefore be another node, and not a witness.
-	if id == a.id || !a.Carries() {
-		return errors.New("that node is the only voter: remove it from another node that stores media")
-	}
-	err := a.ChooseVoter(ctx, a.id)
+// checkMayVote refuses to give a vote to a draining node, whose removal may be in progress.
+func (a *Agent) checkMayVote(ctx context.Context, id string) error {
+	all, err := a.currentMembers(ctx)
 	if err != nil {
 		return err
 	}
-	for a.votes(id) {
-		err = retry.Sleep(ctx, handOverPollInterval)
-		if err != nil {
-			return fmt.Errorf("wait for the vote to move: %w", err)
-		}
-	}
-	err = a.members.Remove(ctx, id)
+	node, err := findMember(all, id)
 	if err != nil {
 		return err
 	}
-	return a.ChooseVoter(ctx, noChosenVoter)
+	if node.Draining {
+		return errNodeDraining
+	}
+	return nil
 }
 
 // AtVenue reports whether a node is expected to keep working while it is cut off from the cluster,

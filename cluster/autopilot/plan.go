@@ -181,6 +181,10 @@ func (r *roster) reachOddCount(candidates []string) Step {
 		byDowntime := func(a, b string) int { return cmp.Compare(r.byID[a].Gone, r.byID[b].Gone) }
 		return Step{Demote, slices.MaxFunc(r.unreachableVoters, byDowntime)}
 	}
+	// The leader keeps its vote, so first move the leadership to a node that should have one.
+	if step := r.moveLeadership(); step.Act != Nothing {
+		return step
+	}
 	if id := pickDemotion(r.voters, r.self, r.byID); id != "" {
 		return Step{Demote, id}
 	}

@@ -48,6 +48,8 @@ func TestPlan(t *testing.T) {
 		{"A= B+", "demote b"},
 		{"A= b+ c+", ""},
 		{"A b-=", ""},
+		{"Aw B+", "transfer b"},
+		{"Ad B+", "transfer b"},
 		{"A b+", ""},                   // a standby
 		{"A b+ c~", ""},                // c is not stable yet
 		{"A b+ c+", "promote b"},       // now it is
@@ -101,16 +103,21 @@ func TestPlanConverges(t *testing.T) {
 		}
 		planned++
 		initialVoters, nonMembers := w.voters(), w.nonMembers()
-		for step := 0; ; step++ {
-			s := Plan("a", w.all, w.servers, 30*time.Second)
-			if s.Act == Nothing || s.Act == Transfer {
+		for step, leader := 0, "a"; ; step++ {
+			s := Plan(leader, w.all, w.servers, 30*time.Second)
+			if s.Act == Nothing {
 				break
 			}
 			if step > 30 {
 				t.Fatalf("round %d: the plan does not converge: %+v, next step %+v", round, w, s)
 			}
-			if m := w.member(s.Node); s.Act == Promote && (m.Healthy < 30*time.Second || m.Draining) || s.Act != Promote && s.Node == "a" {
+			m := w.member(s.Node)
+			if s.Act == Promote && (m.Healthy < 30*time.Second || m.Draining) || s.Act != Promote && s.Node == leader {
 				t.Fatalf("round %d: %+v in %+v", round, s, w)
+			}
+			if s.Act == Transfer {
+				leader = s.Node
+				continue
 			}
 			w.do(s)
 			if !w.quorum() {
@@ -136,7 +143,7 @@ func TestPlanConverges(t *testing.T) {
 	}
 }
 
-// model is a cluster whose leader is node a.
+// model is a cluster whose first leader is node a.
 type model struct {
 	all     []Member
 	servers []Server

@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"shoal/cluster/state"
+	"shoal/internal/sys/effect/precondition"
 )
 
 // Role is a node's function in the cluster.
@@ -99,28 +100,42 @@ type nodeList struct {
 }
 
 func (m *Members) readNodes(ctx context.Context) ([]Node, error) {
-	return state.Get(ctx, m.reader, func(q state.Querier) ([]Node, error) {
-		return state.List(ctx, q, "nodes", func(r state.Row) (n Node, err error) {
-			var text string
-			var joined int64
-			var info storedNode
-			if err := r.Scan(&n.ID, &text, &n.Role, &n.Draining, &joined); err != nil {
-				return n, err
-			}
-			err = json.Unmarshal([]byte(text), &info)
-			n.Name = info.Name
-			n.Addresses = info.Addresses
-			n.Site = info.Site
-			n.URL = info.URL
-			n.RTMP = info.RTMP
-			n.Version = info.Version
-			n.Wire = info.Wire
-			n.Command = info.Command
-			n.Schemas = info.Schemas
-			// The record keeps the join token's ID only until the node first connects.
-			n.Joined, n.Expected = time.UnixMilli(joined).UTC(), info.Token != ""
+	return state.Get(ctx, m.reader, func(q state.Querier) ([]Node, error) { return listNodes(ctx, q) })
+}
+
+func listNodes(ctx context.Context, q state.Querier) ([]Node, error) {
+	return state.List(ctx, q, "nodes", func(r state.Row) (n Node, err error) {
+		var text string
+		var joined int64
+		var info storedNode
+		if err := r.Scan(&n.ID, &text, &n.Role, &n.Draining, &joined); err != nil {
 			return n, err
-		}, `SELECT id, facts, role, draining, joined FROM member ORDER BY id`)
+		}
+		err = json.Unmarshal([]byte(text), &info)
+		n.Name = info.Name
+		n.Addresses = info.Addresses
+		n.Site = info.Site
+		n.URL = info.URL
+		n.RTMP = info.RTMP
+		n.Version = info.Version
+		n.Wire = info.Wire
+		n.Command = info.Command
+		n.Schemas = info.Schemas
+		// The record keeps the join token's ID only until the node first connects.
+		n.Joined, n.Expected = time.UnixMilli(joined).UTC(), info.Token != ""
+		return n, err
+	}, `SELECT id, facts, role, draining, joined FROM member ORDER BY id`)
+}
+
+// Require returns a context in which a command is applied only if the check accepts the members,
+// even if another node changes them at the same time. See precondition.Require.
+func Require(ctx context.Context, check func([]Node) error) (_ context.Context, release func()) {
+	return precondition.Require(ctx, func(ctx context.Context, q state.Querier) ([]precondition.Rows, error) {
+		all, err := listNodes(ctx, q)
+		if err != nil {
+			return nil, err
+		}
+		return []precondition.Rows{{Table: "member", Columns: []string{"id", "role", "draining"}}}, check(all)
 	})
 }
 

@@ -77,6 +77,8 @@ func (p *peer) establishLink(ctx context.Context, conn carrier.Conn, k linkKind)
 	l := newLink(p.t, p, k, conn, isDialer)
 	if err == nil {
 		err = l.exchangeHellos(ctx)
+		const wasConnected = false
+		p.reportRefusal(err, wasConnected)
 	} else if p.t.isUnknownMember(conn) {
 		// Another node of this cluster has answered. It may be a server that was restored from a
 		// backup, which has the old server's address but a new ID. Exchange hellos anyway, because

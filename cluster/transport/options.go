@@ -155,6 +155,9 @@ type Options struct {
 	// Behind, if set, is called from any goroutine each time a peer turns out to have a higher
 	// generation than this node.
 	Behind func(generation uint64)
+	// Refused, if set, is called from any goroutine each time a peer reports that this node is not a
+	// member. wasConnected is set if the peer has closed a connection that it had accepted.
+	Refused func(peer string, wasConnected bool)
 	// JoinAddress is the host:port through which this node joined, or "". It is tried for every peer
 	// over TCP, because a member may not know the name or port of its own reverse proxy.
 	JoinAddress string

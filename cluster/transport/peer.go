@@ -2,6 +2,7 @@ package transport
 
 import (
 	"context"
+	"errors"
 	"slices"
 	"sync"
 	"time"
@@ -312,6 +313,15 @@ func (p *peer) run(ctx context.Context, l *link) {
 	p.wakeDialers()
 	err := l.run(ctx)
 	p.drop(l, err)
+	const wasConnected = true
+	p.reportRefusal(err, wasConnected)
+}
+
+// reportRefusal calls Options.Refused if that is why the peer has closed a connection.
+func (p *peer) reportRefusal(err error, wasConnected bool) {
+	if errors.Is(err, ErrNotMember) && p.t.opts.Refused != nil {
+		p.t.opts.Refused(p.id, wasConnected)
+	}
 }
 
 // usableLink returns the active link of kind k, or nil if there is none or it has gone stale.

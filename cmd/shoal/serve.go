@@ -53,7 +53,7 @@ func displayAddress(addr net.Addr) string {
 }
 
 // serve runs a node until ctx ends. It runs a volunteer's relay instead if the data directory holds
-// relay settings, and the recovery page if the node's state is damaged beyond repair.
+// relay settings, and a single page if the node's state is damaged beyond repair or it was removed.
 func serve(ctx context.Context, c *invocation) error {
 	cfg, stdout, stderr := c.cfg, c.out, c.errOut
 	log, err := obs.NewLogger(stderr, cfg.Log)
@@ -85,11 +85,25 @@ func serve(ctx context.Context, c *invocation) error {
 		log.Error("cannot repair the node's state; serving the recovery page", "error", err)
 		return restartIfRequested(log, runRecovery(ctx, c, cause, log, wd))
 	}
+	if err == nil {
+		wd.Ready(n.CheckLiveness)
+		err = n.Run(ctx)
+	}
+	if errors.Is(err, app.ErrRemoved) {
+		err = runRemoved(ctx, cfg, log, wd)
+	}
+	return restartIfRequested(log, err)
+}
+
+// runRemoved serves the page of a removed node until ctx ends or the node has joined again.
+func runRemoved(ctx context.Context, cfg *config.Config, log *slog.Logger, wd *watchdog.Watchdog) error {
+	wd.Ready(func(context.Context) error { return nil }) // a restart would change nothing
+	// Finish starting even if ctx has just ended. Run then stops in order.
+	r, err := app.NewRemoved(context.WithoutCancel(ctx), cfg, app.Options{Version: version, Log: log})
 	if err != nil {
 		return err
 	}
-	wd.Ready(n.CheckLiveness)
-	return restartIfRequested(log, n.Run(ctx))
+	return r.Run(ctx)
 }
 
 // runRecovery serves the recovery page until ctx ends or the owner has replaced the damaged state.

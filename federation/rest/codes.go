@@ -61,6 +61,9 @@ var errorMap = api.ErrorMap{Statuses: refusalStatuses, Codes: peertubeCodes}
 var refusalStatuses = map[string]int{
 	catalog.ErrNotFound.Code:              http.StatusNotFound,
 	"member_unknown":                      http.StatusNotFound,
+	"last_media_node":                     http.StatusConflict,
+	"node_draining":                       http.StatusConflict,
+	"vote_not_moved":                      http.StatusConflict,
 	"only_copies":                         http.StatusConflict,
 	"token_unknown":                       http.StatusNotFound,
 	catalog.ErrAlreadyCrew.Code:           http.StatusConflict,

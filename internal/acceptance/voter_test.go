@@ -285,7 +285,8 @@ func TestSiteWhileBoardIsOff(t *testing.T) {
 	})
 	n.AwaitVoter(waitContext(t))
 	board.expectStatus(root, http.StatusNotFound, http.MethodPut, voter, map[string]any{"node": "nobody"})
-	if _, err := n.Shoal(waitContext(t), "cluster", "remove", status.Node); err == nil || !strings.Contains(err.Error(), "only voter") {
+	_, err = n.Shoal(waitContext(t), "cluster", "remove", status.Node)
+	if err == nil || !strings.Contains(err.Error(), "cannot remove itself") {
 		t.Fatalf("removing the voter: %v", err)
 	}
 	board.node.Kill()

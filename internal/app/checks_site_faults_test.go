@@ -24,9 +24,7 @@ var siteFaults = []fault{
 	{check: "certificates", name: "authority refuses", reason: "certificate_failed", arrange: refusedCertificate},
 	{check: "encoder_keys", name: "key is mistyped", reason: "wrong_key", arrange: mistypedKey},
 	{check: "servers", name: "second node is switched off", reason: "node_lost", arrange: lostNode},
-	{check: "servers", name: "server is drained and removed", reason: "node_removed", arrange: removedNode},
-	{check: "servers", name: "server is removed while it runs", reason: "node_removed", arrange: removedRunningNode},
-	{check: "servers", name: "server is removed without draining", reason: "node_rejected", arrange: removedUndrainedNode},
+	{check: "servers", name: "standby is promoted by force", reason: "node_rejected", arrange: replacedVoter},
 	{check: "queue", name: "outage lasts too long", reason: "queue_filling", arrange: fillingQueue},
 	{check: "queued_changes", name: "both sides edit a stream", reason: "change_dropped", arrange: conflictingChange},
 	{check: "queued_changes", name: "an edited replay is restricted", reason: "edit_conflict", arrange: conflictingEdit},
@@ -110,34 +108,17 @@ func lostNode(s *checkSite) scene {
 	return scene{breakIt: hall.Stop, repair: func() { apptest.Start(s.T, cfg) }}
 }
 
-// removedNode is seen from a server that is switched on again after a planned removal.
-func removedNode(s *checkSite) scene {
-	founder := s.adminClient
-	s.start(s.joinNode())
+// replacedVoter is seen from a voter that is switched on again after its standby has been promoted.
+func replacedVoter(s *checkSite) scene {
+	cfg := s.joinNode()
+	hall := apptest.Start(s.T, cfg)
 	s.awaitPeer()
-	path := "/nodes/" + s.node.ClusterID()
-	s.must("POST", path+"/drain", "", nil)
-	remove := func() { founder.must("DELETE", path, "", nil) }
-	return scene{breakIt: func() { s.whileOff(remove) }, isFinal: true}
-}
-
-// removedRunningNode removes a drained node that stays on, so that it may see its own removal.
-func removedRunningNode(s *checkSite) scene {
-	founder := s.adminClient
-	s.start(s.joinNode())
-	s.awaitPeer()
-	path := "/nodes/" + s.node.ClusterID()
-	s.must("POST", path+"/drain", "", nil)
-	eventually.True(s, "the node is draining", s.node.IsDraining)
-	return scene{breakIt: func() { founder.must("DELETE", path, "", nil) }, isFinal: true}
-}
-
-// removedUndrainedNode removes a running node that may still have the only copy of a replay.
-func removedUndrainedNode(s *checkSite) scene {
-	founder := s.adminClient
-	s.start(s.joinNode())
-	s.awaitPeer()
-	return scene{breakIt: func() { founder.must("DELETE", "/nodes/"+s.node.ClusterID(), "", nil) }, isFinal: true}
+	promote := func() {
+		eventually.NoError(s, "the promotion", func() error { return control.Dial(cfg.Data).PromoteAlone(s.Context()) })
+		hall.Stop()
+		apptest.Start(s.T, cfg)
+	}
+	return scene{breakIt: func() { s.whileOff(promote) }, isFinal: true}
 }
 
 // moveToBoard makes the site's node the server of a new board, and continues on that board.

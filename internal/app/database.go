@@ -50,12 +50,9 @@ type database struct {
 // openDatabase opens the replicated state and creates the initial data, such as the root user (see
 // setUpState).
 func openDatabase(ctx context.Context, s *sockets) (_ *database, err error) {
-	n, clusterCfg := &database{sockets: s}, s.cfg.Cluster
-	o := agent.Options{
-		Data: n.cfg.Data, Listen: clusterCfg.Listen, Timing: cluster.Timing(clusterCfg.Timing), Registry: commands(n.opts.Version),
-		Name: clusterCfg.Name, Site: clusterCfg.Site, URL: clusterCfg.URL, Advertise: clusterCfg.Advertise, RTMP: n.rtmpAddresses,
-		ShareSocket: n.configureTransport, Log: n.log, Metrics: n.metrics, Now: n.clock.Now,
-	}
+	n := &database{sockets: s}
+	o := n.agentOptions()
+	o.RTMP, o.ShareSocket = n.rtmpAddresses, n.configureTransport
 	if n.helper != nil {
 		n.updateTrial = rollout.NewTrial(n.helper, n.log, n.metrics)
 		o.HoldVersions = n.updateTrial.Held
@@ -68,18 +65,9 @@ func openDatabase(ctx context.Context, s *sockets) (_ *database, err error) {
 			return nil, fmt.Errorf("record the join: %w", err)
 		}
 	}
-	err = n.reportProgress(func() string { return "opening the database" }, func() (err error) {
-		n.agent, err = agent.Open(ctx, o)
-		return err
-	})
-	if err != nil {
+	if n.agent, err = n.openAgent(ctx, o); err != nil {
 		return nil, err
 	}
-	n.onClose(func() {
-		if err := n.agent.Close(); err != nil {
-			n.log.Error("failed to close cluster state", "error", err)
-		}
-	})
 	n.health.Ready("state", n.agent.CheckReady)
 
 	n.venue = venue.Layout{Agent: n.agent}
@@ -114,7 +102,11 @@ func openDatabase(ctx context.Context, s *sockets) (_ *database, err error) {
 	if err := n.reportProgress(n.agent.StartupStatus, func() error { return n.awaitRepair(ctx) }); err != nil {
 		return nil, err
 	}
-	if err := n.reportProgress(n.agent.StartupStatus, func() error { return n.setUpState(ctx) }); err != nil {
+	err = n.reportProgress(n.agent.StartupStatus, func() error { return n.setUpState(ctx) })
+	if n.agent.IsRemoved() { // while it was off
+		return nil, ErrRemoved
+	}
+	if err != nil {
 		return nil, err
 	}
 
@@ -138,6 +130,31 @@ func openDatabase(ctx context.Context, s *sockets) (_ *database, err error) {
 	// The leader corrects the dates, so the watcher works on committed state.
 	n.dates = redate.New(db, n.clock, earliest, n.log)
 	return n, nil
+}
+
+func (n *core) agentOptions() agent.Options {
+	c := n.cfg.Cluster
+	return agent.Options{
+		Data: n.cfg.Data, Listen: c.Listen, Timing: cluster.Timing(c.Timing), Registry: commands(n.opts.Version),
+		Name: c.Name, Site: c.Site, URL: c.URL, Advertise: c.Advertise, Log: n.log, Metrics: n.metrics, Now: n.clock.Now,
+	}
+}
+
+// openAgent opens the replicated state, and closes it with the node.
+func (n *core) openAgent(ctx context.Context, o agent.Options) (a *agent.Agent, err error) {
+	err = n.reportProgress(func() string { return "opening the database" }, func() (err error) {
+		a, err = agent.Open(ctx, o)
+		return err
+	})
+	if err != nil {
+		return nil, err
+	}
+	n.onClose(func() {
+		if err := a.Close(); err != nil {
+			n.log.Error("failed to close cluster state", "error", err)
+		}
+	})
+	return a, nil
 }
 
 // upgradedTo returns a function that reports whether every node supports a command set.

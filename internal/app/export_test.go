@@ -23,8 +23,5 @@ func (n *Node) Handler() http.Handler { return n.handler() }
 // ClusterID returns the node's ID in its cluster.
 func (n *Node) ClusterID() string { return n.agent.ID() }
 
-// IsDraining reports whether the node has noticed that it is being drained.
-func (n *Node) IsDraining() bool { return n.agent.Draining() }
-
 // MayInstallUpdate reports whether the node may now update itself.
 func (n *Node) MayInstallUpdate(ctx context.Context) bool { return n.updateCheck.MayInstall(ctx) }

@@ -24,6 +24,7 @@ import (
 	"slices"
 	"time"
 
+	"shoal/cluster/agent"
 	"shoal/cluster/backup"
 	"shoal/internal/admin/alerts"
 	"shoal/internal/admin/hallcheck"
@@ -103,6 +104,10 @@ func New(ctx context.Context, cfg *config.Config, o Options) (*Node, error) {
 		unlock()
 		return nil, err
 	}
+	if agent.WasRemoved(cfg.Data) {
+		unlock()
+		return nil, ErrRemoved
+	}
 	// The arguments of a deferred call are evaluated now. So logRepairs gets the list of earlier
 	// repairs, and can log only those that this start adds.
 	defer logRepairs(o.Log, cfg.Data, damage.Repairs(cfg.Data))
@@ -134,7 +139,7 @@ func New(ctx context.Context, cfg *config.Config, o Options) (*Node, error) {
 		failed, _ := errors.AsType[listenError](err) // its name is "" unless a listener has failed
 		// Recover drops the failed listener or undoes the last change, and returns false if it
 		// cannot.
-		if ctx.Err() != nil || !settings.Recover(failed.name, err) {
+		if ctx.Err() != nil || errors.Is(err, ErrRemoved) || !settings.Recover(failed.name, err) {
 			unlock()
 			return nil, err
 		}

@@ -9,7 +9,6 @@ import (
 	"os"
 
 	"shoal/cluster/backup"
-	"shoal/firmware/portal"
 	setupfile "shoal/firmware/provision"
 	"shoal/internal/admin/bucketconfig"
 	"shoal/internal/admin/netconfig"
@@ -108,17 +107,7 @@ func (n *Recovery) newHandler(cause *damage.Error) (http.Handler, error) {
 		return nil, err
 	}
 	n.health.Ready("state", func(context.Context) error { return errors.New("the node's data is damaged; open the recovery page") })
-	mux := http.NewServeMux()
-	mux.Handle("/", pages)
-	mux.Handle("/api/", routes)
-	mux.HandleFunc("/healthz", n.health.HandleAlive)
-	mux.HandleFunc("/readyz", n.health.HandleReady)
-	if n.helper != nil {
-		// On an appliance, send the clients of its Wi-Fi access point (captive portal) to this
-		// page.
-		return portal.Redirect(n.cfg.PublicURL, func(*http.Request) string { return "/" }, mux), nil
-	}
-	return mux, nil
+	return n.withPortal(n.statelessMux(pages, routes)), nil
 }
 
 // serveHTTPSWithoutState serves the page over HTTPS, if that is configured.

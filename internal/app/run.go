@@ -38,20 +38,28 @@ func (n *Node) Run(ctx context.Context) error {
 	if n.setupPending {
 		g.add(task("deferred setup", n.startup.Finish))
 	}
-	g.add(actor{"control socket", func() error { return cli.Serve(socket) }, func(ctx context.Context) error {
-		return cli.Close(ctx, n.cfg.Data)
-	}})
+	g.add(n.controlActor(cli, socket))
 	g.add(untilCanceled("restart", n.awaitRestart))
+	g.add(untilCanceled("removal", n.awaitRemoval))
 	n.addClusterActors(&g)
 	n.addMediaActors(&g)
 	n.addServerActors(&g)
 	n.addApplianceActors(&g)
 	g.add(n.readinessActor())
 	err = g.run(ctx, stopTimeout)
-	if errors.Is(err, ErrRestart) {
+	if errors.Is(err, ErrRestart) || errors.Is(err, ErrRemoved) {
 		n.savePorts()
 	}
 	return err
+}
+
+// controlActor serves the command line.
+func (n *core) controlActor(cli *control.Server, socket net.Listener) actor {
+	return actor{
+		name: "control socket",
+		run:  func() error { return cli.Serve(socket) },
+		stop: func(ctx context.Context) error { return cli.Close(ctx, n.cfg.Data) },
+	}
 }
 
 // addClusterActors adds the work that this node shares with the other nodes.

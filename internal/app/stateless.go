@@ -4,13 +4,33 @@ import (
 	"context"
 	"errors"
 	"net"
+	"net/http"
 
+	"shoal/firmware/portal"
 	"shoal/firmware/update/rollout"
 	"shoal/internal/network/listen"
 	"shoal/internal/sys/obs"
 )
 
-// This file has the parts shared by Relay and Recovery, which run without the replicated state.
+// This file has the parts shared by Relay, Recovery and Removed, which run instead of a Node.
+
+// statelessMux routes the requests for a single page, its API and the health checks.
+func (n *core) statelessMux(pages, routes http.Handler) *http.ServeMux {
+	mux := http.NewServeMux()
+	mux.Handle("/", pages)
+	mux.Handle("/api/", routes)
+	mux.HandleFunc("/healthz", n.health.HandleAlive)
+	mux.HandleFunc("/readyz", n.health.HandleReady)
+	return mux
+}
+
+// withPortal sends the clients of an appliance's Wi-Fi access point to the home page.
+func (n *core) withPortal(h http.Handler) http.Handler {
+	if n.helper == nil {
+		return h
+	}
+	return portal.Redirect(n.cfg.PublicURL, func(*http.Request) string { return "/" }, h)
+}
 
 // attachSupervision writes addresses.json and handles restarts. On an appliance, it also reports
 // the result of /readyz while an update is on trial, that is, while the update can still be rolled

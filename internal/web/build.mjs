@@ -38,6 +38,7 @@ const pages = [
   "relay",
   ...["hall", "interpret", "present", "phonetest"],
   "recovery",
+  "removed",
   "help",
   "hallcheck",
   "timeline",

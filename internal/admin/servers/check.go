@@ -29,9 +29,7 @@ var (
 	nodeLost   = lostContact("node_lost", health.Release030)
 	noQuorum   = lostContact("no_quorum", health.Release030)
 	uplinkDown = lostContact("uplink_down", health.Release040)
-	// nodeRemoved means that an administrator has drained and removed this node, so nobody is alerted.
-	nodeRemoved = &health.Reason{Code: "node_removed", Warning: true, LocalView: true, Page: "/setup#join"}
-	// nodeRejected means that the cluster was restored or promoted without this node, or has removed it.
+	// nodeRejected means that the cluster was restored or promoted without this node.
 	nodeRejected = &health.Reason{
 		Code:         "node_rejected",
 		LocalView:    true,
@@ -63,7 +61,7 @@ type Cluster struct {
 func (c Cluster) Checks() []health.Check {
 	return []health.Check{
 		{Name: "database", Reasons: []*health.Reason{nodeError, blob.DataDiskFailed, blob.DiskFull}, Observe: c.observeDatabase},
-		{Name: "servers", Reasons: []*health.Reason{nodeLost, uplinkDown, noQuorum, nodeRejected, nodeRemoved}, Observe: c.observeServers},
+		{Name: "servers", Reasons: []*health.Reason{nodeLost, uplinkDown, noQuorum, nodeRejected}, Observe: c.observeServers},
 		{Name: "delivery", Scope: health.OfBroadcast, Reasons: []*health.Reason{deliveryFailed}, Observe: c.observeDelivery},
 	}
 }
@@ -100,11 +98,7 @@ func (c Cluster) observeDatabase(context.Context) ([]health.Result, error) {
 
 func (c Cluster) observeServers(ctx context.Context) ([]health.Result, error) {
 	// The other nodes answer, but refuse this one. Report only that, because waiting will not help.
-	// This comes first, because a node that has seen its own removal from a pair knows only one server.
 	if c.Agent.Rejected() {
-		if c.Agent.Draining() {
-			return nodeRemoved.If(true), nil
-		}
 		return nodeRejected.If(true), nil
 	}
 	if !c.Agent.Several() { // a single node has no peers or quorum to lose

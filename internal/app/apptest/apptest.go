@@ -6,6 +6,7 @@ import (
 	"context"
 	"errors"
 	"log/slog"
+	"net"
 	"net/http"
 	"sync"
 	"syscall"
@@ -35,7 +36,8 @@ func Config(tb testing.TB, flags ...string) *config.Config {
 }
 
 // Node is a running node. As under shoal serve, it is restarted on request and keeps its ports. The
-// embedded *app.Node belongs to the first run, and is not replaced on a restart.
+// embedded *app.Node belongs to the first run, and is not replaced on a restart. It is nil if the
+// node had been removed from its cluster by then.
 type Node struct {
 	*app.Node
 	URL string // http://host:port
@@ -67,7 +69,8 @@ func StartWithOptions(tb testing.TB, cfg *config.Config, o app.Options) *Node {
 	ctx, cancel := context.WithCancel(context.Background())
 	done := make(chan error, 1)
 	go func() { done <- run(ctx, node, cfg, o) }()
-	n := &Node{Node: node, URL: "http://" + node.Addr("http").String()}
+	n := &Node{URL: "http://" + node.Addr("http").String()}
+	n.Node, _ = node.(*app.Node)
 	n.Stop = sync.OnceFunc(func() {
 		cancel()
 		if err := <-done; err != nil {
@@ -103,11 +106,17 @@ func StartRecovery(tb testing.TB, cfg *config.Config, cause *damage.Error) (url,
 	return "http://" + page.Addr("http").String(), page.Code
 }
 
-// run runs a node until ctx ends, and rebuilds it whenever it requests a restart.
-func run(ctx context.Context, node interface{ Run(context.Context) error }, cfg *config.Config, o app.Options) error {
+// runner is an *app.Node, or what runs instead of one.
+type runner interface {
+	Run(context.Context) error
+	Addr(name string) net.Addr
+}
+
+// run runs a node until ctx ends, and rebuilds it whenever it requests a restart or is removed.
+func run(ctx context.Context, node runner, cfg *config.Config, o app.Options) error {
 	for {
 		err := node.Run(ctx)
-		if !errors.Is(err, app.ErrRestart) {
+		if !errors.Is(err, app.ErrRestart) && !errors.Is(err, app.ErrRemoved) {
 			return err // nil after an orderly stop
 		}
 		// Finish building the node even if ctx has just ended. Its Run then stops it in order.
@@ -119,10 +128,13 @@ func run(ctx context.Context, node interface{ Run(context.Context) error }, cfg 
 
 // newNode is like app.New, but waits for the ports of a node that has just stopped. While another test
 // starts a program, the child process holds copies of all sockets until its exec.
-func newNode(ctx context.Context, cfg *config.Config, o app.Options) (*app.Node, error) {
+func newNode(ctx context.Context, cfg *config.Config, o app.Options) (node runner, err error) {
 	const maxAttempts, retryDelay = 10, 200 * time.Millisecond
 	for attempt := 1; ; attempt++ {
-		node, err := app.New(ctx, cfg, o)
+		node, err = app.New(ctx, cfg, o)
+		if errors.Is(err, app.ErrRemoved) {
+			node, err = app.NewRemoved(ctx, cfg, o)
+		}
 		if !errors.Is(err, syscall.EADDRINUSE) || attempt == maxAttempts {
 			return node, err
 		}

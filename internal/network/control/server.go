@@ -32,11 +32,8 @@ type Server struct {
 // NewServer returns a server for n.
 func NewServer(n Node, log *slog.Logger) *Server {
 	s := &Server{node: n, log: log}
-	mux := http.NewServeMux()
-	mux.HandleFunc("GET /status", s.status)
+	mux := joinerMux(n)
 	mux.HandleFunc("POST /token", handle(n.Token))
-	mux.HandleFunc("POST /join", handleAction(n.Join))
-	mux.HandleFunc("POST /pair", handle(n.Pair))
 	mux.HandleFunc("POST /add", handleAction(n.Add))
 	mux.HandleFunc("POST /revoke", handle(n.Revoke))
 	mux.HandleFunc("POST /alone", func(w http.ResponseWriter, r *http.Request) { respond(w, nil, s.node.PromoteAlone(r.Context())) })
@@ -53,6 +50,32 @@ func NewWaitingServer(promoteAlone func() error, reason error, log *slog.Logger)
 	mux.HandleFunc("POST /alone", func(w http.ResponseWriter, _ *http.Request) { respond(w, nil, promoteAlone()) })
 	mux.HandleFunc("/", func(w http.ResponseWriter, _ *http.Request) { respond(w, nil, reason) })
 	return (&Server{log: log}).withHandler(mux)
+}
+
+// Joiner is the part of Node that a node needs to join a cluster.
+type Joiner interface {
+	Status(ctx context.Context, withHash bool) (Status, error)
+	Join(context.Context, JoinRequest) error
+	Pair(ctx context.Context, discard bool) (Pairing, error)
+}
+
+// NewJoinServer returns a server for a node that can only join a cluster. It responds to all other
+// requests with the given reason.
+func NewJoinServer(n Joiner, reason error, log *slog.Logger) *Server {
+	mux := joinerMux(n)
+	mux.HandleFunc("/", func(w http.ResponseWriter, _ *http.Request) { respond(w, nil, reason) })
+	return (&Server{log: log}).withHandler(mux)
+}
+
+func joinerMux(n Joiner) *http.ServeMux {
+	mux := http.NewServeMux()
+	mux.HandleFunc("GET /status", func(w http.ResponseWriter, r *http.Request) {
+		v, err := n.Status(r.Context(), r.URL.Query().Get("hash") == "true")
+		respond(w, v, err)
+	})
+	mux.HandleFunc("POST /join", handleAction(n.Join))
+	mux.HandleFunc("POST /pair", handle(n.Pair))
+	return mux
 }
 
 func (s *Server) withHandler(mux http.Handler) *Server {
@@ -146,11 +169,6 @@ func decodeRequest(w http.ResponseWriter, r *http.Request, v any) bool {
 		return false
 	}
 	return true
-}
-
-func (s *Server) status(w http.ResponseWriter, r *http.Request) {
-	v, err := s.node.Status(r.Context(), r.URL.Query().Get("hash") == "true")
-	respond(w, v, err)
 }
 
 // handle serves a call that takes and returns JSON.

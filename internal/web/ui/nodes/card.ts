@@ -16,6 +16,8 @@ export function nameOf(nodes: NodeState[], id: string): string {
 export interface Acting {
   self: string;
   isOnlyServer: boolean;
+  /** Two servers have one voter, because the number of voters is odd. */
+  canAddVoters: boolean;
   name: (id: string) => string;
   /** Does something, and says what came of it. */
   act: (what: () => Promise<void>, done: Key, args: Args) => Promise<void>;
@@ -81,7 +83,7 @@ export function nodeCard(context: () => Acting): (first: NodeState) => Kept<Node
         );
         label(actions, "nodes.actions", { name: name() });
         const alone = n.id === context().self;
-        swap(promote, n.vote !== "standby");
+        swap(promote, n.vote !== "standby" || n.draining || !context().canAddVoters);
         swap(drain, n.draining || n.role !== "media" || context().isOnlyServer, undrain);
         swap(undrain, !n.draining, drain);
         swap(remove, alone);

@@ -9,14 +9,6 @@ import { field, Mistake, onSubmit } from "../form.ts";
 import { dateLocale, hush, say } from "../i18n.ts";
 import { nameOf } from "./card.ts";
 
-/** Offers the takeover while there is an unreachable voter, whose ID is otherwise "". */
-export function showTakeover(cluster: Nodes, voter: string, changed: () => Promise<void>): void {
-  find("#takeover").hidden = voter === "";
-  if (voter === "") return;
-  say(find("#takeover-heading"), "takeover.heading", { name: nameOf(cluster.nodes, voter) });
-  find("#takeover-open").onclick = () => confirmTakeover(cluster, voter, changed);
-}
-
 async function consequences(cluster: Nodes, voter: string): Promise<HTMLElement[]> {
   const { onlyCopiesNotice } = await import("./only-copies.ts");
   const name = nameOf(cluster.nodes, voter);
@@ -40,7 +32,7 @@ async function consequences(cluster: Nodes, voter: string): Promise<HTMLElement[
   return paragraphs;
 }
 
-async function confirmTakeover(cluster: Nodes, voter: string, changed: () => Promise<void>): Promise<void> {
+export async function confirmTakeover(cluster: Nodes, voter: string, changed: () => Promise<void>): Promise<void> {
   const name = nameOf(cluster.nodes, voter);
   const label = words("label", "takeover.sure", { name });
   label.htmlFor = "takeover-sure";

@@ -6,7 +6,6 @@ import { el, find, refill } from "../dom.ts";
 import { field, onSubmit } from "../form.ts";
 import { say, t } from "../i18n.ts";
 import { nameOf } from "./card.ts";
-import { showTakeover } from "./takeover.ts";
 
 /** Returns a function that updates the form. An unsaved selection stays unless the choices change. */
 export function startVoterForm(changed: () => Promise<void>): (cluster: Nodes) => Promise<void> {
@@ -15,7 +14,8 @@ export function startVoterForm(changed: () => Promise<void>): (cluster: Nodes) =
   onSubmit(form, { send: () => chooseVoter(select.value).then(changed), done: "voter.saved" });
   return async (cluster) => {
     const { nodes } = cluster;
-    const voter = nodes.length > 1 ? await getVoter() : undefined;
+    // Earlier releases could remove the only voter, which then has no card.
+    const voter = nodes.length > 1 || !cluster.quorum ? await getVoter() : undefined;
     const chosen = voter?.node ?? "";
     showTakeover(cluster, voter?.unreachable ?? "", changed);
     find("#voter").hidden = nodes.length < 2;
@@ -28,4 +28,12 @@ export function startVoterForm(changed: () => Promise<void>): (cluster: Nodes) =
       return [automatic, ...choices.map(({ id, name }) => el("option", { value: id, selected: id === chosen }, name))];
     });
   };
+}
+
+/** Offers the takeover while there is an unreachable voter, whose ID is otherwise "". */
+function showTakeover(cluster: Nodes, voter: string, changed: () => Promise<void>): void {
+  find("#takeover").hidden = voter === "";
+  if (voter === "") return;
+  say(find("#takeover-heading"), "takeover.heading", { name: nameOf(cluster.nodes, voter) });
+  find("#takeover-open").onclick = async () => (await import("./takeover.ts")).confirmTakeover(cluster, voter, changed);
 }

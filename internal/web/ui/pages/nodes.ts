@@ -43,6 +43,7 @@ const showNodes = keyed<NodeState>(
   nodeCard(() => ({
     self: known?.self ?? "",
     isOnlyServer: known?.nodes.length === 1,
+    canAddVoters: (known?.nodes.length ?? 0) > 2,
     name,
     act: async (what, done, args) => {
       try {

@@ -27,7 +27,8 @@ export async function rejoinForm(): Promise<HTMLElement> {
   return form;
 }
 
-async function formWith(...introduction: HTMLElement[]): Promise<HTMLElement> {
+/** Returns the ways to join, below an introduction. */
+export async function formWith(...introduction: HTMLElement[]): Promise<HTMLElement> {
   const root = el("div", { class: "form" }, ...introduction);
   root.append(await approvalSection(), tokenForm());
   void awaitJoin(root);
