@@ -6,11 +6,12 @@ import type Hls from "hls.js";
 import type { HlsConfig } from "hls.js";
 import type { ByteRange, DynamicCoreConfig } from "p2p-media-loader-core";
 import { HlsJsP2PEngine } from "p2p-media-loader-hlsjs";
-import type { Live, Swarm } from "../api/lives.ts";
+import type { Swarm } from "../api/lives.ts";
 import type { Peers } from "../player/hls/hls.ts";
 import type { SourceListener } from "../player/transports/source.ts";
 import type { PlayerContext } from "../player/transports/transport.ts";
 import { lookahead, SegmentCache } from "./cache.ts";
+import { StatusLease } from "./lease.ts";
 import { fileName } from "./playlist.ts";
 import { mayUpload } from "./sharing.ts";
 
@@ -36,8 +37,7 @@ export class ReplaySwarm implements Peers {
   private loadingHashes: Promise<void> | undefined;
   /** Segments whose download from the node had a wrong hash. */
   private readonly suspects = new Set<string>();
-  /** The status that the tracker has declared out of date. Nothing is uploaded until there is a newer one. */
-  private withdrawn: Live | undefined;
+  private readonly lease = new StatusLease(() => this.listener.outdated());
 
   constructor(
     private readonly swarm: Swarm,
@@ -79,9 +79,8 @@ export class ReplaySwarm implements Peers {
     // The library reports the tracker's "withdrawn" message as an unknown action; see tracker/socket.
     engine.addEventListener("onTrackerWarning", ({ warning }) => {
       if (!String(warning).endsWith(": withdrawn")) return;
-      this.withdrawn = this.player.live;
+      this.lease.revoke(this.player.live);
       this.review();
-      this.listener.outdated();
     });
     engine.addEventListener("onSegmentLoaded", ({ bytesLength, downloadSource }) => {
       traffic.loaded += bytesLength;
@@ -102,8 +101,12 @@ export class ReplaySwarm implements Peers {
   /** Follows changes to the video's privacy, the sharing setting and the connection type. */
   private review(): void {
     const { live } = this.player;
-    if (!live?.swarm) this.listener.changed();
-    else this.engine.applyDynamicConfig({ core: live === this.withdrawn ? { isP2PUploadDisabled: true } : limits() });
+    if (!live?.swarm) {
+      this.listener.changed();
+      return;
+    }
+    const isCurrent = this.lease.check(live, this.peers.size > 0 && mayUpload(), performance.now());
+    this.engine.applyDynamicConfig({ core: isCurrent ? limits() : { isP2PUploadDisabled: true } });
   }
 
   /** The list is large and can be slow to come, so only a viewer with peers loads it, and playback never waits. */
