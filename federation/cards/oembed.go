@@ -15,6 +15,7 @@ import (
 	"shoal/internal/catalog"
 	"shoal/internal/catalog/displayname"
 	"shoal/internal/catalog/shortlinks"
+	"shoal/internal/network/cachecontrol"
 	"shoal/internal/network/httpd"
 )
 
@@ -84,7 +85,7 @@ func (c *Cards) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 			return err
 		}
 		w.Header().Set("Content-Type", "application/json; charset=utf-8")
-		w.Header().Set("Cache-Control", fmt.Sprint("public, max-age=", response.CacheAge))
+		w.Header().Set("Cache-Control", cachecontrol.TenMinutes)
 		_, _ = w.Write(text) // fails only if the client has gone
 		return nil
 	}).ServeHTTP(w, r)

@@ -14,6 +14,7 @@ import (
 	"shoal/internal/catalog"
 	"shoal/internal/catalog/avatars"
 	"shoal/internal/media/poster"
+	"shoal/internal/network/cachecontrol"
 )
 
 // artworkPrefix is the path of podcast artwork, followed by CHANNELID-VERSION.jpg. Podcast
@@ -79,7 +80,7 @@ func (h *Handler) serveArtwork(w http.ResponseWriter, r *http.Request) error {
 		h.artwork.Add(path, body)
 	}
 	w.Header().Set("Content-Type", "image/jpeg")
-	w.Header().Set("Cache-Control", "public, max-age=86400")
+	w.Header().Set("Cache-Control", cachecontrol.OneDay)
 	w.Header().Set("X-Content-Type-Options", "nosniff")
 	modified := avatar.Updated
 	if modified.IsZero() {

@@ -16,6 +16,7 @@ import (
 	"shoal/internal/catalog"
 	"shoal/internal/catalog/avatars"
 	"shoal/internal/media/poster"
+	"shoal/internal/network/cachecontrol"
 )
 
 // avatarBody and bannerBody are the upload forms of PeerTube's clients.
@@ -313,12 +314,9 @@ func (a *API) imageFile(kind avatars.Kind) func(*call, *None, *None) (api.Raw, e
 		if errors.Is(err, avatars.ErrNotFound) {
 			return api.Raw{}, errNoImage
 		}
-		return api.Raw{Data: data, Cache: cacheForever}, err
+		return api.Raw{Data: data, Cache: cachecontrol.Media}, err
 	}
 }
-
-// cacheForever is the Cache-Control value for files whose URL changes with their content.
-const cacheForever = "public, max-age=31536000, immutable"
 
 // remoteImageFile serves the current avatar or banner of a remote account or channel.
 func (c *call) remoteImageFile(imageKind avatars.Kind, ownerKind, ownerID string) (api.Raw, error) {
@@ -354,11 +352,11 @@ func (c *call) remoteImageFile(imageKind avatars.Kind, ownerKind, ownerID string
 	if err != nil {
 		return api.Raw{}, errNoImage
 	}
-	cache := cacheForever
+	cache := cachecontrol.Media
 	// The requested path is outdated if the image has changed. Cache the response only briefly
 	// then.
 	if remoteImagePath(slot, url) != c.Request.URL.Path {
-		cache = cacheOneMinute
+		cache = cachecontrol.OneMinute
 	}
 	return api.Raw{Data: data, Cache: cache, Type: contentType}, nil
 }

@@ -14,6 +14,7 @@ import (
 	"shoal/internal/catalog"
 	"shoal/internal/catalog/auth"
 	"shoal/internal/catalog/playlists"
+	"shoal/internal/network/cachecontrol"
 )
 
 func (a *API) playlistOperations() []api.Operation {
@@ -25,7 +26,7 @@ func (a *API) playlistOperations() []api.Operation {
 			Method:  "GET",
 			Path:    prefix + "/privacies",
 			Summary: "List playlist privacy levels.",
-			Cache:   cacheOneHour,
+			Cache:   cachecontrol.Constants,
 		}, labelsHandler(shape.PlaylistPrivacies)),
 		handle(api.Operation{
 			ID:      "createPlaylist",

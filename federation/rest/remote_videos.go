@@ -9,6 +9,7 @@ import (
 	"shoal/internal/api"
 	"shoal/internal/catalog"
 	"shoal/internal/live/broadcast"
+	"shoal/internal/network/cachecontrol"
 )
 
 // refreshIfStale reports that c.Video is being viewed, so that a stale remote video is refreshed.
@@ -102,5 +103,5 @@ func (a *API) remoteThumbnail(c *call, v *catalog.Video, preview bool, cache str
 	if err != nil {
 		return api.Raw{}, fmt.Errorf("generate placeholder thumbnail for %s: %w", v.UUID, err)
 	}
-	return api.Raw{Data: data, Cache: cacheOneMinute}, nil
+	return api.Raw{Data: data, Cache: cachecontrol.OneMinute}, nil
 }

@@ -13,6 +13,7 @@ import (
 	"shoal/federation/rest/shape"
 	"shoal/federation/search/sepia"
 	"shoal/internal/api"
+	"shoal/internal/network/cachecontrol"
 )
 
 // SearchIndex searches the fediverse through an external index, such as Sepia Search.
@@ -199,5 +200,5 @@ func (a *API) getSearchImage(c *call, _, _ *None) (api.Raw, error) {
 	if err != nil {
 		return api.Raw{}, errNoImage
 	}
-	return api.Raw{Data: data, Type: contentType, Cache: "public, max-age=86400"}, nil
+	return api.Raw{Data: data, Type: contentType, Cache: cachecontrol.OneDay}, nil
 }

@@ -15,6 +15,7 @@ import (
 	"shoal/internal/catalog"
 	"shoal/internal/catalog/auth"
 	"shoal/internal/media/poster"
+	"shoal/internal/network/cachecontrol"
 )
 
 // Each video has an image in two sizes. These are the values of the "preview" argument that selects one.
@@ -22,10 +23,6 @@ const (
 	thumbnailSize = false // 280 x 157
 	previewSize   = true  // 850 x 480
 )
-
-// cacheOneMinute is the Cache-Control value for an image that can change under its URL. Its ETag
-// makes revalidation cheap.
-const cacheOneMinute = "public, max-age=60"
 
 func (a *API) thumbnailOperations() []api.Operation {
 	return []api.Operation{
@@ -99,9 +96,9 @@ func (a *API) thumbnailHandler(preview bool) func(*call, *None, *None) (api.Raw,
 		isCurrent := version == v.Poster
 		isPlaceholder := version == 0
 		canBeWithdrawn := v.Remote == nil // a local image's owner can remove it at any time
-		cache := cacheOneMinute
+		cache := cachecontrol.OneMinute
 		if isCurrent && !isPlaceholder && !canBeWithdrawn {
-			cache = cacheForever
+			cache = cachecontrol.Media
 		}
 		if auth.NeedsToken(&v) {
 			cache = "private, no-cache"

@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"shoal/federation/activitypub"
+	"shoal/internal/network/cachecontrol"
 )
 
 // Cache-Control values. Objects must be revalidated, which the ETag makes cheap. If an instance got
@@ -15,7 +16,7 @@ import (
 // for days.
 const (
 	cacheRevalidate = "no-cache"
-	cacheTenMinutes = "public, max-age=600"
+	cacheTenMinutes = cachecontrol.TenMinutes
 )
 
 // send responds with doc as JSON.

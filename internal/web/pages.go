@@ -3,6 +3,8 @@ package web
 import (
 	"net/http"
 	"path"
+
+	"shoal/internal/network/cachecontrol"
 )
 
 // page returns a handler that serves one of the built pages in the reader's preferred language.
@@ -124,7 +126,7 @@ func (h *Handler) asset(w http.ResponseWriter, r *http.Request) {
 		h.bundleError(w, r, err)
 		return
 	}
-	w.Header().Set("Cache-Control", "public, max-age=31536000, immutable")
+	w.Header().Set("Cache-Control", cachecontrol.Program)
 	// A sandboxed frame has an opaque origin, so it loads even its own modules with CORS.
 	w.Header().Set("Access-Control-Allow-Origin", "*")
 	if kind := path.Ext(r.URL.Path); kind == ".js" || kind == ".css" {

@@ -1,6 +1,10 @@
 package hls
 
-import "net/textproto"
+import (
+	"net/textproto"
+
+	"shoal/internal/network/cachecontrol"
+)
 
 // Field is a header field in the form that http.Header uses: a canonical name and its values.
 type Field struct {
@@ -42,8 +46,6 @@ func (f *Fields) Append(dst []byte) []byte { return append(dst, f.lines...) }
 
 // Cache-Control values.
 const (
-	// cacheForever is for files whose content never changes.
-	cacheForever = "public, max-age=31536000, immutable"
 	// cacheShort is for a playlist requested with _HLS_msn. The lifetime is six target durations.
 	cacheShort = "public, max-age=12"
 	// cacheBriefly is for errors and other responses that may change soon.
@@ -52,9 +54,6 @@ const (
 	cacheNever = "no-cache"
 	// cachePrivatePlaylist is for playlists that contain a viewer's token.
 	cachePrivatePlaylist = "private, no-store"
-	// cachePrivateMedia is for media requested with a token. An hour lets the viewer seek back, and
-	// the token expires not much later.
-	cachePrivateMedia = "private, max-age=3600, immutable"
 )
 
 // playlistFields holds the header fields of a playlist, uncompressed and gzipped.
@@ -80,7 +79,7 @@ func (f *playlistFields) forEncoding(gzip bool) *Fields {
 type mediaFields [2]*Fields
 
 func newMediaFields(contentType string) (f mediaFields) {
-	for i, cache := range [...]string{cacheForever, cachePrivateMedia} {
+	for i, cache := range [...]string{cachecontrol.Media, cachecontrol.PrivateMedia} {
 		f[i] = newFields("Content-Type", contentType, "Cache-Control", cache, "Accept-Ranges", "bytes")
 	}
 	return f

@@ -19,6 +19,7 @@ import (
 
 	"shoal/internal/live/m3u8"
 	"shoal/internal/media"
+	"shoal/internal/network/cachecontrol"
 	"shoal/internal/network/httpd"
 	"shoal/internal/testkit/assert"
 )
@@ -149,7 +150,7 @@ func TestVerdicts(t *testing.T) {
 		{"open", tokenGate{open: true}, base + "main.m3u8", 200, cacheNever},
 		{"open, by sequence", tokenGate{open: true}, base + "main.m3u8?_HLS_msn=2", 200, cacheShort},
 		{"open, token ignored", tokenGate{open: true}, base + "main.m3u8?" + tokenQuery, 200, cacheNever},
-		{"open, a part", tokenGate{open: true}, base + "main-7-1.2.mp4", 200, cacheForever},
+		{"open, a part", tokenGate{open: true}, base + "main-7-1.2.mp4", 200, cachecontrol.Media},
 		{"open, invalid", tokenGate{open: true}, base + "main.m3u8?_HLS_part=2", 400, cacheBriefly},
 		{"closed", tokenGate{}, base + "main.m3u8", 403, cachePrivatePlaylist},
 		{"closed, invalid", tokenGate{}, base + "main.m3u8?_HLS_part=2", 403, cachePrivatePlaylist},
@@ -159,7 +160,7 @@ func TestVerdicts(t *testing.T) {
 		{"token, by sequence", tokenGate{}, base + "main.m3u8?_HLS_msn=2&" + tokenQuery, 200, cachePrivatePlaylist},
 		{"token, a delta", tokenGate{}, base + "main.m3u8?" + tokenQuery + "&_HLS_skip=YES", 200, cachePrivatePlaylist},
 		{"token, too far", tokenGate{}, base + "main.m3u8?" + tokenQuery + "&_HLS_msn=99", 400, cacheBriefly},
-		{"token, a part", tokenGate{}, base + "main-7-1.2.mp4?" + tokenQuery, 200, cachePrivateMedia},
+		{"token, a part", tokenGate{}, base + "main-7-1.2.mp4?" + tokenQuery, 200, cachecontrol.PrivateMedia},
 		{"token, no part", tokenGate{}, base + "main-7-1.99.mp4?" + tokenQuery, 404, cacheBriefly},
 		{"token, no file", tokenGate{}, base + "no?" + tokenQuery, 404, cacheBriefly},
 	} {
@@ -182,7 +183,7 @@ func TestVerdicts(t *testing.T) {
 		t.Errorf("a preflight, which has no token: %d", w.Code)
 	}
 	w := get(s, base+"main-7-1.mp4?"+tokenQuery, "Range", "bytes=10-19")
-	if w.Code != 206 || w.Body.Len() != 10 || w.Header().Get("Cache-Control") != cachePrivateMedia {
+	if w.Code != 206 || w.Body.Len() != 10 || w.Header().Get("Cache-Control") != cachecontrol.PrivateMedia {
 		t.Errorf("a range: %d, %d bytes, %v", w.Code, w.Body.Len(), w.Header())
 	}
 }

@@ -12,6 +12,7 @@ import (
 
 	"shoal/internal/live/m3u8"
 	"shoal/internal/media"
+	"shoal/internal/network/cachecontrol"
 	"shoal/internal/testkit/assert"
 )
 
@@ -62,13 +63,13 @@ func TestImmediateResponses(t *testing.T) {
 		{"GET", base + "main.m3u8?_HLS_msn=0", 200, cacheShort, "application/vnd.apple.mpegurl"},
 		{"GET", base + "main.m3u8?x=y&_HLS_skip=v2&_HLS_part=0&_HLS_msn=1", 200, cacheShort, "application/vnd.apple.mpegurl"},
 		{"GET", base + "segments-sha256.json", 200, cacheNever, "application/json"},
-		{"GET", base + "main-7-init0.mp4", 200, cacheForever, "video/mp4"},
-		{"GET", base + "main-7-0.mp4", 200, cacheForever, "video/mp4"},
-		{"GET", base + "main-7-3.2.mp4", 200, cacheForever, "video/mp4"},
-		{"HEAD", base + "main-7-3.2.mp4", 200, cacheForever, "video/mp4"},
-		{"GET", base + "audio-7-init0.mp4", 200, cacheForever, "audio/mp4"},
-		{"GET", base + "audio-7-0.mp4", 200, cacheForever, "audio/mp4"},
-		{"GET", base + "audio-7-1.0.mp4", 200, cacheForever, "audio/mp4"},
+		{"GET", base + "main-7-init0.mp4", 200, cachecontrol.Media, "video/mp4"},
+		{"GET", base + "main-7-0.mp4", 200, cachecontrol.Media, "video/mp4"},
+		{"GET", base + "main-7-3.2.mp4", 200, cachecontrol.Media, "video/mp4"},
+		{"HEAD", base + "main-7-3.2.mp4", 200, cachecontrol.Media, "video/mp4"},
+		{"GET", base + "audio-7-init0.mp4", 200, cachecontrol.Media, "audio/mp4"},
+		{"GET", base + "audio-7-0.mp4", 200, cachecontrol.Media, "audio/mp4"},
+		{"GET", base + "audio-7-1.0.mp4", 200, cachecontrol.Media, "audio/mp4"},
 
 		{"GET", base + "main.m3u8?_HLS_part=1", 400, cacheBriefly, ""},
 		{"GET", base + "main.m3u8?_HLS_msn=x", 400, cacheBriefly, ""},

@@ -29,13 +29,7 @@ func (s *Server) serveDerived(ex *exchange, res *resource, rec *sessionRecording
 	if res.name.TS {
 		contentType = "video/mp2t"
 	}
-	headers := contentHeaders{
-		contentType:         contentType,
-		publicCacheControl:  cacheForever,
-		privateCacheControl: cachePrivate,
-		etag:                scope + "-" + res.name.String(),
-	}
-	ex.serveContent(bytes.NewReader(data), headers)
+	ex.serveContent(bytes.NewReader(data), mediaHeaders(contentType, scope+"-"+res.name.String()))
 	return nil
 }
 

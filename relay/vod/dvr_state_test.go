@@ -17,6 +17,7 @@ import (
 
 	"github.com/prometheus/client_golang/prometheus"
 
+	"shoal/internal/network/cachecontrol"
 	"shoal/internal/network/httpd"
 	"shoal/internal/testkit/assert"
 	"shoal/internal/testkit/mediacheck"
@@ -143,7 +144,7 @@ func followRewind(t *testing.T, interval int, window time.Duration) {
 	// Every file that was ever listed is still served unchanged, from memory or disk.
 	for name, want := range f.served {
 		w := get(front, base+name)
-		if w.Code != 200 || !bytes.Equal(w.Body.Bytes(), want) || w.Header().Get("Cache-Control") != cacheForever {
+		if w.Code != 200 || !bytes.Equal(w.Body.Bytes(), want) || w.Header().Get("Cache-Control") != cachecontrol.Media {
 			t.Errorf("%s: %d, %d bytes of %d, %v", name, w.Code, w.Body.Len(), len(want), w.Header())
 		}
 	}

@@ -9,9 +9,11 @@ import (
 	"net/url"
 	"os"
 	"slices"
+	"strings"
 	"time"
 
 	"shoal/internal/media"
+	"shoal/internal/network/cachecontrol"
 	"shoal/internal/network/httpd"
 	"shoal/internal/storage/recording"
 	"shoal/internal/sys/filename"
@@ -23,13 +25,8 @@ import (
 // shifts its timestamps to start at 0. cluster.Pass forwards a request to a node that has the given
 // sessions, and reports whether that node has answered.
 
-// Cache-Control values for media.
+// Cache-Control values.
 const (
-	// cacheForever is for files whose content never changes.
-	cacheForever = "public, max-age=31536000, immutable"
-	// cachePrivate replaces cacheForever for a request with a token. An hour lets the viewer seek
-	// back, and the token expires not much later.
-	cachePrivate = "private, max-age=3600, immutable"
 	// cacheRevalidate is for files that may grow or shrink. Caches revalidate them by ETag.
 	cacheRevalidate = "no-cache"
 	// privateRevalidate replaces cacheRevalidate for a request with a token.
@@ -90,10 +87,9 @@ func (ex *exchange) serveRun(rec *sessionRecording, run recording.Run, name stri
 	if size < 0 {
 		name, size = run.Name, info.Size()
 	}
-	ex.serveContent(content, contentHeaders{
-		contentType: mediaType(run.HasVideo), publicCacheControl: cacheForever, privateCacheControl: cachePrivate,
-		etag: rec.session + "-" + name + "-" + decimal(size), modified: info.ModTime(),
-	})
+	headers := mediaHeaders(mediaType(run.HasVideo), rec.session+"-"+name+"-"+decimal(size))
+	headers.modified = info.ModTime()
+	ex.serveContent(content, headers)
 	return nil
 }
 
@@ -102,18 +98,17 @@ func (ex *exchange) serveMerged(rec *sessionRecording, m recording.Merged, name 
 	if !spansRuns(m) {
 		return ex.serveRun(rec, *m[0].Run, name, m[0].Offset, m.Size())
 	}
+	headers := mediaHeaders(mediaType(m[0].Run.HasVideo), rec.session+"-"+name+"-"+decimal(m.Size()))
+	if ex.serveIfUnchanged(headers) {
+		return nil
+	}
 	f := rec.OpenMerged(m)
 	defer f.Close()
 	// Read one byte first, because an error cannot be reported once the response has started.
 	if _, err := f.ReadAt(make([]byte, 1), 0); err != nil {
 		return errors.Join(errUnavailable, fmt.Errorf("read %s of session %s: %w", name, rec.session, err))
 	}
-	ex.serveContent(io.NewSectionReader(f, 0, m.Size()), contentHeaders{
-		contentType:         mediaType(m[0].Run.HasVideo),
-		publicCacheControl:  cacheForever,
-		privateCacheControl: cachePrivate,
-		etag:                rec.session + "-" + name + "-" + decimal(m.Size()),
-	})
+	ex.serveContent(io.NewSectionReader(f, 0, m.Size()), headers)
 	return nil
 }
 
@@ -127,6 +122,10 @@ func (ex *exchange) serveRemoteRun(rec *sessionRecording, run recording.Run, nam
 		}
 		name, size = run.Name, extent.Bytes
 	}
+	headers := mediaHeaders(mediaType(run.HasVideo), rec.session+"-"+name+"-"+decimal(size))
+	if ex.serveIfUnchanged(headers) {
+		return nil
+	}
 	f, err := rec.Media(run)
 	if err != nil {
 		return fmt.Errorf("open run %s of session %s: %w", run.Name, rec.session, err)
@@ -137,12 +136,7 @@ func (ex *exchange) serveRemoteRun(rec *sessionRecording, run recording.Run, nam
 	if _, err := f.ReadAt(make([]byte, 1), offset); err != nil {
 		return errors.Join(errUnavailable, fmt.Errorf("read run %s of session %s: %w", run.Name, rec.session, err))
 	}
-	ex.serveContent(io.NewSectionReader(f, offset, size), contentHeaders{
-		contentType:         mediaType(run.HasVideo),
-		publicCacheControl:  cacheForever,
-		privateCacheControl: cachePrivate,
-		etag:                rec.session + "-" + name + "-" + decimal(size),
-	})
+	ex.serveContent(io.NewSectionReader(f, offset, size), headers)
 	return nil
 }
 
@@ -160,6 +154,26 @@ type contentHeaders struct {
 	publicCacheControl, privateCacheControl string // Cache-Control, without and with a token
 	etag                                    string // ETag, without its quotes
 	modified                                time.Time
+}
+
+// mediaHeaders describes recorded media, whose content never changes.
+func mediaHeaders(contentType, etag string) contentHeaders {
+	return contentHeaders{
+		contentType:         contentType,
+		publicCacheControl:  cachecontrol.Media,
+		privateCacheControl: cachecontrol.PrivateMedia,
+		etag:                etag,
+	}
+}
+
+// serveIfUnchanged responds with 304 if the client has the content, and reports whether it did. Shared
+// caches ask every minute, so that must not read a bucket.
+func (ex *exchange) serveIfUnchanged(headers contentHeaders) bool {
+	if ex.r.Header.Get("If-None-Match") != `"`+headers.etag+`"` {
+		return false
+	}
+	ex.serveContent(strings.NewReader(""), headers)
+	return true
 }
 
 func (ex *exchange) serveContent(c io.ReadSeeker, headers contentHeaders) {

@@ -18,6 +18,7 @@ import (
 
 	"shoal/internal/live/m3u8"
 	"shoal/internal/media"
+	"shoal/internal/network/cachecontrol"
 	"shoal/internal/storage/recording"
 	"shoal/internal/testkit/assert"
 	"shoal/internal/testkit/mediacheck"
@@ -159,7 +160,7 @@ func TestThreeRenditions(t *testing.T) {
 	guarded := newFront(t, f, newServer(t, f.onAir(time.Hour), f.hub, tokenGate{}), tokenGate{})
 	for _, file := range []string{"main-7-1x4.mp4", "main-7-33x4.mp4"} { // on disk, in memory
 		denied, admitted := get(guarded, base+file), get(guarded, base+file+"?"+tokenQuery)
-		if denied.Code != http.StatusForbidden || admitted.Header().Get("Cache-Control") != cachePrivate {
+		if denied.Code != http.StatusForbidden || admitted.Header().Get("Cache-Control") != cachecontrol.PrivateMedia {
 			t.Errorf("private %s: status %d without a token, %v with one", file, denied.Code, admitted.Header())
 		}
 	}

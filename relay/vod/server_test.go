@@ -15,6 +15,7 @@ import (
 
 	"github.com/prometheus/client_golang/prometheus"
 
+	"shoal/internal/network/cachecontrol"
 	"shoal/internal/testkit/assert"
 	"shoal/internal/testkit/mediacheck"
 )
@@ -101,7 +102,7 @@ func TestByteRanges(t *testing.T) {
 			w := get(s, base+uri, "Range", fmt.Sprintf("bytes=%d-%d", at, at+n-1))
 			h := w.Header()
 			if w.Code != http.StatusPartialContent || w.Body.Len() != n || h.Get("Content-Length") != size ||
-				!strings.HasPrefix(h.Get("Content-Range"), fmt.Sprintf("bytes %d-%d/", at, at+n-1)) || h.Get("Cache-Control") != cacheForever {
+				!strings.HasPrefix(h.Get("Content-Range"), fmt.Sprintf("bytes %d-%d/", at, at+n-1)) || h.Get("Cache-Control") != cachecontrol.Media {
 				t.Errorf("%s %s@%s: %d, %d bytes, %v", uri, size, from, w.Code, w.Body.Len(), h)
 			}
 			if !served[w.Body.String()] {
@@ -125,7 +126,7 @@ func TestFile(t *testing.T) {
 	h := w.Header()
 	tag, modified := h.Get("ETag"), h.Get("Last-Modified")
 	if w.Code != 200 || !bytes.Equal(w.Body.Bytes(), want) || h.Get("Content-Type") != "video/mp4" || h.Get("Accept-Ranges") != "bytes" ||
-		h.Get("Cache-Control") != cacheForever || tag == "" || modified == "" {
+		h.Get("Cache-Control") != cachecontrol.Media || tag == "" || modified == "" {
 		t.Fatalf("%d, %d bytes, %v", w.Code, w.Body.Len(), h)
 	}
 	n := len(want)

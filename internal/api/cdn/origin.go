@@ -6,6 +6,7 @@ import (
 	"net/http"
 	"strings"
 
+	"shoal/internal/network/cachecontrol"
 	"shoal/internal/network/httpd"
 )
 
@@ -20,7 +21,7 @@ var cacheChecks = map[string]string{
 
 // Cache-Control values for the proxy.
 const (
-	cacheMedia    = "public, max-age=60"
+	cacheMedia    = cachecontrol.OneMinute
 	cachePlaylist = "public, max-age=1"
 	cacheCheck    = "public, max-age=10" // ui/admin/cdn.ts expects this
 	cacheNever    = "private, no-store"

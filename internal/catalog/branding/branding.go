@@ -20,6 +20,7 @@ import (
 
 	"shoal/internal/catalog"
 	"shoal/internal/catalog/siteconfig"
+	"shoal/internal/network/cachecontrol"
 )
 
 // Prefix is the URL path under which the logo, icon and style sheet are served.
@@ -161,7 +162,7 @@ func (s *Source) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 		http.NotFound(w, r)
 		return
 	}
-	h.Set("Cache-Control", "public, max-age=31536000, immutable")
+	h.Set("Cache-Control", cachecontrol.Media)
 	h.Set("Content-Security-Policy", "default-src 'none'; sandbox")
 	h.Set("X-Content-Type-Options", "nosniff")
 	http.ServeContent(w, r, r.URL.Path, time.Time{}, bytes.NewReader(content))

@@ -11,6 +11,7 @@ import (
 	"time"
 
 	"shoal/internal/catalog"
+	"shoal/internal/network/cachecontrol"
 )
 
 // FilePattern is the route of ServeFile.
@@ -43,7 +44,7 @@ func (s *Store) ServeFile(w http.ResponseWriter, r *http.Request) {
 	// Allow caching only if the URL names the current revision. The revisions can differ if the
 	// page came from a node whose replicated state is newer or older than this node's.
 	if r.PathValue("revision") == p.Revision {
-		h.Set("Cache-Control", "public, max-age=31536000, immutable")
+		h.Set("Cache-Control", cachecontrol.Program)
 	}
 	h.Set("Content-Type", cmp.Or(assetTypes[strings.ToLower(path.Ext(name))], "text/plain; charset=utf-8"))
 	h.Set("X-Content-Type-Options", "nosniff")

@@ -165,6 +165,8 @@ func (c *client) getMedia(ctx context.Context, u string) (*response, error) {
 func (c *client) checkMediaResponse(r *response) {
 	if cc := r.header.Get("Cache-Control"); !strings.Contains(cc, "immutable") || !strings.Contains(cc, "public") {
 		c.rec.recordViolation(ruleHeaders, fileName(r.url), "Cache-Control is %q for a file that never changes", cc)
+	} else if !strings.Contains(cc, "s-maxage=60") {
+		c.rec.recordViolation(ruleHeaders, fileName(r.url), "Cache-Control is %q: a proxy could keep it after a deletion", cc)
 	}
 	if r.header.Get("Accept-Ranges") != "bytes" {
 		c.rec.recordViolation(ruleHeaders, fileName(r.url), "Accept-Ranges is %q", r.header.Get("Accept-Ranges"))
