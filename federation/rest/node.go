@@ -51,7 +51,11 @@ func (a *API) getNode(c *call, _ *None, _ *None) (shape.Node, error) {
 		reply.Sharing = string(mode)
 	}
 	for _, e := range a.Encoders {
-		reply.Encoder = append(reply.Encoder, shape.Encoder{Live: string(e.Live), Key: e.Key})
+		encoder := shape.Encoder{Live: string(e.Live)}
+		if auth.CanAdminister(c.Caller()) {
+			encoder.Key = e.Key
+		}
+		reply.Encoder = append(reply.Encoder, encoder)
 	}
 	if o := c.guestOrigin(); o != c.Origin {
 		reply.ShareOrigin = o.String()

@@ -158,7 +158,7 @@ type Options struct {
 	Updates Updates
 	// Declared lists the streams defined in the configuration file.
 	Declared []media.LiveID
-	// Encoders lists streams whose keys are shown to every visitor. Set it only in demo mode.
+	// Encoders lists streams whose keys are shown to administrators. Set it only in demo mode.
 	Encoders []Encoder
 }
 

@@ -19,7 +19,7 @@ const DemoPrefix = "/demo/api/"
 // Demo makes a node part of "shoal demo". It serves the tour, its network settings are
 // locked, and its viewers share with each other only if they choose to.
 type Demo struct {
-	// Encoder is the stream whose key the tour shows to every visitor.
+	// Encoder is the stream whose key the tour shows to a visitor who has logged in.
 	Encoder rest.Encoder
 	Handler http.Handler
 	// Loops are the streams that the demo itself sends.

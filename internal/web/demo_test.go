@@ -162,10 +162,7 @@ func TestDemo(t *testing.T) {
 		p.Wait(waitTimeout, contains("#tour-webcam", "in your terminal"))
 		p.Wait(waitTimeout, `document.querySelector('#tour-phone .qr').getAttribute('aria-label').endsWith(`+quote(origin+"/w/demo")+`)`)
 		auditPage(t, p, "demo-guest")
-		p.Click("#tour-encoder summary")
-		p.Do(`document.addEventListener('copy', () => window.copied = String(document.activeElement.value ?? getSelection()))`)
-		p.Click("#tour-encoder .field:nth-of-type(2) button")
-		p.Wait(waitTimeout, `window.copied === `+quote(d.printed("Stream key")))
+		p.Wait(waitTimeout, `!document.querySelector('#tour-encoder')`)
 
 		for link, heading := range map[string]string{"a:first-child": "Shoal manual", "a:last-child": "Install"} {
 			p.Goto(origin + "/demo")
@@ -181,7 +178,7 @@ func TestDemo(t *testing.T) {
 		p.Wait(waitTimeout, `parseFloat(document.querySelector('#latency').textContent) > 0 && location.hash === ''`)
 		awaitLink(p, "Encoder to Server 1")
 		awaitLink(p, "Server 1 to Server [23]")
-		p.Wait(waitTimeout, contains("#tour-encoder", d.printed("Server")))
+		p.Wait(waitTimeout, contains("#tour-encoder", d.printed("Server"))+" && "+contains("#tour-encoder", d.printed("Stream key")))
 		p.Click("#tour-event a")
 		for _, text := range []string{"Live in about a second", "A conference on one small board", "Welcome to Shoal Days", "Shoal Radio"} {
 			p.Wait(waitTimeout, contains("main", text))
