@@ -16,6 +16,10 @@ const (
 	StepScreening
 	StepReviewWebhook
 	StepConsent
+	StepFormerKeys
+	StepCrewAccounts
+	StepRestreamPause
+	StepHiddenVideos
 )
 
 // AddStep registers the SQL of a step. It panics if the step is invalid or already registered.

@@ -14,7 +14,7 @@ const (
 
 	RungDropped Kind = 103 // a lower quality was dropped because transcoding could not keep up
 
-	LinksReplaced Kind = 104 // the secret links were replaced because a crew member lost access
+	LinksReplaced Kind = 104 // the stream key and the secret links were replaced because a crew member lost access
 	PullUnlisted  Kind = 105 // a stream from another server became unlisted because the instance began to federate
 	Suspended     Kind = 106 // a restream target or a source was turned off because its author lost access
 

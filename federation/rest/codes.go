@@ -42,6 +42,7 @@ const (
 	codeInvalidRequest   = "invalid_request"
 	codeUnsupportedGrant = "unsupported_grant_type"
 	codeAccessDenied     = "access_denied"
+	codeCrewAccount      = "crew_account"
 	codeLiveDisabled     = "live_not_enabled"
 	codeReplaysDisabled  = "live_not_allowing_replay"
 	codeInstanceLives    = "max_instance_lives_limit_reached"
@@ -70,6 +71,7 @@ var refusalStatuses = map[string]int{
 	catalog.ErrLimitCrew.Code:             http.StatusBadRequest,
 	catalog.ErrCannotReopen.Code:          http.StatusConflict,
 	catalog.ErrRefusedTalk.Code:           http.StatusConflict,
+	catalog.ErrHidden.Code:                http.StatusConflict,
 	catalog.ErrReviewChanged.Code:         http.StatusConflict,
 	catalog.ErrNameTaken.Code:             http.StatusConflict,
 	catalog.ErrNameRetired.Code:           http.StatusConflict,

@@ -162,7 +162,7 @@ func (a *API) rejectCollaboration(c *call, _, _ *None) (None, error) {
 }
 
 type removalQuery struct {
-	ResetKeys bool `json:"resetKeys" default:"false" doc:"Also reset the channel's stream keys, which disconnects its encoders. Not in PeerTube."`
+	ResetKeys bool `json:"resetKeys" default:"false" doc:"Also disconnect the channel's encoders. A member's removal always replaces the stream keys. Not in PeerTube."`
 }
 
 func (a *API) deleteCollaborator(c *call, q *removalQuery, _ *None) (None, error) {

@@ -160,6 +160,7 @@ func newFixture(t testing.TB, change ...func(*Options)) *fixture {
 		siteconfig.Register(r)
 		catalog.RegisterEvents(r)
 		catalog.RegisterCrew(r)
+		catalog.RegisterHiddenVideos(r)
 		precondition.Register(r)
 	})
 	reg := prometheus.NewRegistry()

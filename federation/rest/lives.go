@@ -12,6 +12,7 @@ import (
 	"shoal/federation/rest/shape"
 	"shoal/internal/api"
 	"shoal/internal/catalog"
+	"shoal/internal/catalog/auth"
 	"shoal/internal/media"
 )
 
@@ -97,8 +98,7 @@ func (c *call) newLive(b *shape.NewLive, settings *catalog.Settings) (details ca
 	if !settings.Live.Enabled {
 		return details, api.CodeErrorf(http.StatusForbidden, codeLiveDisabled, "Live streaming is disabled on this instance.")
 	}
-	// Besides the channel's owner, its crew may create streams.
-	if err := c.checkCanPublish(b.ChannelID); err != nil && !c.User.Crew.Contains(b.ChannelID) {
+	if err := c.checkCanStream(b.ChannelID); err != nil {
 		return details, err
 	}
 	details = catalog.NewLive{
@@ -119,6 +119,24 @@ func (c *call) newLive(b *shape.NewLive, settings *catalog.Settings) (details ca
 	// has no previous privacy, so pass Public to make it count as such a change.
 	details.PasswordHashes, err = c.hashPasswords(b.VideoPasswords, catalog.Public, details.Privacy)
 	return details, err
+}
+
+// checkCanStream returns an error unless the caller may create a stream in a channel.
+func (c *call) checkCanStream(id int64) error {
+	ch, err := c.channelForID(id)
+	if err != nil {
+		return err
+	}
+	if !auth.CanStream(c.Caller(), &ch) {
+		return api.Invalid("channelId", "belongs to another user")
+	}
+	// The owner decides this and not the caller, who may have joined that owner's crew.
+	isCrewAccount, err := c.api.catalog.IsCrewAccount(c.Context(), ch.Account.UserID)
+	if isCrewAccount {
+		return api.CodeErrorf(http.StatusForbidden, codeCrewAccount,
+			"An account from a crew invitation cannot have streams of its own. An administrator can allow that by giving it a quota.")
+	}
+	return err
 }
 
 // replayPrivacy returns the requested privacy of the replay. If the request sets none, it returns 0
@@ -252,6 +270,9 @@ func (a *API) putLive(c *call, _ *None, b *shape.LiveChange) (None, error) {
 	change := catalog.LiveChange{SaveReplay: b.SaveReplay, Permanent: b.PermanentLive}
 	privacy, err := replayPrivacy(b, c.Video.Privacy)
 	if err != nil {
+		return None{}, err
+	}
+	if err := c.checkReplayNotHidden(privacy); err != nil {
 		return None{}, err
 	}
 	// Saving a privacy of 0 (catalog.InheritPrivacy) makes the replay follow its stream, so do that

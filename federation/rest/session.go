@@ -121,6 +121,9 @@ func (c *call) me() (shape.Me, error) {
 	}); err != nil {
 		return m, err
 	}
+	if m.CrewAccount, err = c.api.catalog.IsCrewAccount(c.Context(), u.ID); err != nil {
+		return m, err
+	}
 	m.Used, m.UsedToday, err = c.api.catalog.UsedBytes(c.Context(), u.ID)
 	return m, err
 }

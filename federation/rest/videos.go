@@ -12,10 +12,8 @@ import (
 	"shoal/internal/catalog"
 	"shoal/internal/catalog/auth"
 	"shoal/internal/live/audience"
+	"shoal/internal/network/cachecontrol"
 )
-
-// cacheOneHour is the Cache-Control value for lists of constants.
-const cacheOneHour = "public, max-age=3600"
 
 func (a *API) videoOperations() []api.Operation {
 	return []api.Operation{
@@ -25,28 +23,28 @@ func (a *API) videoOperations() []api.Operation {
 			Method:  "GET",
 			Path:    "/videos/categories",
 			Summary: "List video categories.",
-			Cache:   cacheOneHour,
+			Cache:   cachecontrol.Constants,
 		}, labelsHandler(shape.Categories)),
 		handle(api.Operation{
 			ID:      "listLicences",
 			Method:  "GET",
 			Path:    "/videos/licences",
 			Summary: "List video licences.",
-			Cache:   cacheOneHour,
+			Cache:   cachecontrol.Constants,
 		}, labelsHandler(shape.Licences)),
 		handle(api.Operation{
 			ID:      "listPrivacies",
 			Method:  "GET",
 			Path:    "/videos/privacies",
 			Summary: "List video privacy levels.",
-			Cache:   cacheOneHour,
+			Cache:   cachecontrol.Constants,
 		}, labelsHandler(shape.Privacies)),
 		handle(api.Operation{
 			ID:      "listLanguages",
 			Method:  "GET",
 			Path:    "/videos/languages",
 			Summary: "List video languages.",
-			Cache:   cacheOneHour,
+			Cache:   cachecontrol.Constants,
 		}, a.getLanguages),
 		handle(api.Operation{
 			ID:      "getVideo",
@@ -187,6 +185,11 @@ func (a *API) putVideo(c *call, _ *None, b *shape.VideoChange) (None, error) {
 	}
 	if err := c.addThumbnailChange(&change, &b.VideoText, c.Video.UUID); err != nil {
 		return None{}, err
+	}
+	if change.Privacy != nil {
+		if err := c.moderatePrivacy(*change.Privacy); err != nil {
+			return None{}, err
+		}
 	}
 	// If a running stream becomes more public, hide what it has broadcast so far (its "earlier
 	// part") from the new viewers, unless the request opens that part to them.

@@ -68,7 +68,7 @@ func (svc *Service) Register() api.Routes {
 }
 
 func (svc *Service) run(ctx context.Context, job *jobs.Job, s Setting) error {
-	return svc.publish(ctx, job, job.Key, s)
+	return svc.publish(ctx, job, job.StreamKey(ctx), s)
 }
 
 // publish captures the devices into the stream with the given key, until ctx ends or capture fails.

@@ -100,7 +100,7 @@ func (o Options) run(ctx context.Context, job *jobs.Job, s Setting) error {
 // Play runs a Player as a job. The function argument becomes Player.Programs.
 func (o Options) Play(ctx context.Context, job *jobs.Job, programs func(context.Context) ([]Program, error)) error {
 	p, id := o.Player, job.Stream
-	p.Stream, p.Key = id, job.Key
+	p.Stream, p.Key = id, job.StreamKey
 	p.Programs = programs
 	p.OnIdle = job.Waiting
 	p.Needed = func() bool { return o.Needed(id) }

@@ -43,7 +43,7 @@ var ErrNothingToPlay = errors.New("none of the fallback's videos can be played")
 // Player plays one stream's fallback.
 type Player struct {
 	Stream  media.LiveID
-	Key     string // the stream key
+	Key     func(context.Context) string // returns the stream key
 	Setting Setting
 	Library Library
 	Publish ingest.Open // opens the ingest session
@@ -143,7 +143,7 @@ func (p *Player) playSession(ctx context.Context) error {
 		return err
 	}
 	out := &sender{deficit: p.MediaDeficit, open: func(show bool) (ingest.Session, error) {
-		return p.Publish(ctx, broadcast.Request{Key: p.Key, Protocol: Protocol, Fallback: true, Show: show})
+		return p.Publish(ctx, broadcast.Request{Key: p.Key(ctx), Protocol: Protocol, Fallback: true, Show: show})
 	}}
 	init := p.Init()
 	out.format, out.audioOnly = formatOf(init)

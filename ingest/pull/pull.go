@@ -90,7 +90,7 @@ func (p *Puller) open(
 	if err != nil {
 		return nil, nil, jobs.NewError("refused", err)
 	}
-	session, err := peer.Open(ctx, broadcast.Request{Key: job.Key, Encoder: encoder})
+	session, err := peer.Open(ctx, broadcast.Request{Key: job.StreamKey(ctx), Encoder: encoder})
 	if err != nil {
 		peer.Release()
 		label, text := limit.Reason(err)

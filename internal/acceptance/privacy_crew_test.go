@@ -39,10 +39,26 @@ func (r *privacyRun) advanceCrew() {
 		r.t.Log("remove the crew member")
 		h.mustCall(http.MethodDelete, c.path, nil, nil)
 		c.path, c.accepted = "", false
+		r.readNewKeys(h)
 	}
 	r.awaitReplication()
 	for _, v := range r.videos {
 		(&probeClient{privacyRun: r, node: r.cluster.nodes[2], video: v}).checkCrew(2)
+	}
+}
+
+// readNewKeys updates the model after a removal, which must have replaced every stream key.
+func (r *privacyRun) readNewKeys(h *site) {
+	for _, v := range r.videos {
+		if v.key == "" {
+			continue
+		}
+		var studio struct{ StreamKey string }
+		h.mustCall(http.MethodGet, "/api/v1/shoal/studio/"+v.uuid, nil, &studio)
+		if studio.StreamKey == v.key {
+			r.t.Errorf("LEAK: a former crew member knows the key of %s", v.title)
+		}
+		v.key = studio.StreamKey
 	}
 }
 

@@ -46,6 +46,7 @@ import (
 	"shoal/internal/storage/trim"
 	"shoal/internal/sys/effect"
 	"shoal/internal/sys/effect/precondition"
+	"shoal/relay/restream"
 )
 
 // commands registers every command and schema of the replicated state.
@@ -122,6 +123,10 @@ func commands(version string) *state.Registry {
 	webhooks.RegisterReviews(reg)
 	talks.RegisterReviews(reg)
 	talks.RegisterScreening(reg)
+	catalog.RegisterFormerKeys(reg)
+	catalog.RegisterCrewAccounts(reg)
+	catalog.RegisterHiddenVideos(reg)
+	restream.RegisterPause(reg)
 	markEssential(reg)
 	return reg
 }

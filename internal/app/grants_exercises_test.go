@@ -258,7 +258,8 @@ func exerciseEncoder(field, method, setting, body string) func(*grantSite) probe
 
 func exerciseStreamKey(s *grantSite) probe {
 	stream, key := s.newPermanentStream(catalog.Public)
-	return probe{name: stream, use: stayOnAir(s.T, s.node.Addr("rtmp").String(), key)}
+	// TestRevocationDisconnects tries an encoder that is connected already.
+	return probe{name: stream, use: func() error { return publishBriefly(s.T, s.node.Addr("rtmp").String(), key) }}
 }
 
 func exerciseVideoPassword(s *grantSite) probe {

@@ -134,6 +134,7 @@ func TestMoveWithoutQuorum(t *testing.T) {
 
 	var plain struct{ Video struct{ UUID string } }
 	owner.expect("200", "POST", "/api/v1/videos/live", `{"name":"No links","channelId":1,"privacy":1}`, &plain)
+	crewless := owner.createRoomWithLinks(owner.newChannel("crewless"))
 
 	cloud.stop()
 	eventually.NoError(hall.t, "the outage", func() error {
@@ -145,14 +146,20 @@ func TestMoveWithoutQuorum(t *testing.T) {
 		return nil
 	})
 	owner.expect("503 unavailable", "DELETE", user, "", nil)
-	for _, video := range []string{room, replay} {
+	videos := []string{room, replay, plain.Video.UUID} // the crew knows at least the key of each
+	for _, video := range videos {
 		owner.expect("503 unavailable", "PUT", "/api/v1/videos/"+video, move, nil)
+	}
+	if owner.isTargetPaused(room) {
+		t.Error("a refused change has turned off the member's target")
+	}
+	for _, video := range videos {
 		owner.expect("204", "PUT", "/api/v1/videos/"+video, `{"privacy":3}`, nil)
 		assert.NoError(hall.t, hall.curl("status=401", "/api/v1/videos/"+video))
 	}
 	owner.checkLinks("links after the refusals", oldLinks, "200 200 200 200")
-	if owner.isTargetPaused(room) {
-		t.Error("a refused change has turned off the member's target")
+	if !owner.isTargetPaused(room) {
+		t.Error("the private stream is still restreamed")
 	}
-	owner.expect("204", "PUT", "/api/v1/videos/"+plain.Video.UUID, move, nil)
+	owner.expect("204", "PUT", "/api/v1/videos/"+crewless, move, nil)
 }

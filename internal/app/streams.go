@@ -250,6 +250,7 @@ func (n *streams) buildBroadcasts(languageStore *languages.Store) {
 		Recorder:         n.recorder,
 		HasMemory:        n.capacity.AdmitStream,
 		Register:         n.languages,
+		Reservations:     reg,
 		HasFallback:      station.HasFallback(n.stations),
 		BreakTimeout:     n.languages.BreakTimeout,
 		PausedBroadcast:  breaks.PausedBroadcast(n.settings),

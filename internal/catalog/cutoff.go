@@ -144,7 +144,12 @@ func (c *Catalog) Cutoff(ctx context.Context, uuid string) (Cutoff, error) {
 // withholdSegments raises the first segments that may be served. If an earlier session's replay was
 // deleted, trimmed or restricted, viewers must not see that media by rewinding the stream. The
 // stream then starts at the next session's first segment.
+//
+// Once a broadcast has ended, its recording is only for those who may watch its replay.
 func (c *Cutoff) withholdSegments(replays []replayStatus) {
+	if len(replays) > 0 && replays[0].ended && (replays[0].unsaved || replays[0].restricted) {
+		c.firstRecorded = math.MaxUint64 // beyond every segment
+	}
 	for _, r := range replays {
 		if r.withdrawn() {
 			c.firstBuffered = max(c.firstBuffered, r.nextSegment)
@@ -223,10 +228,12 @@ func talksCutoff(ctx context.Context, q state.Querier, stream *Video) (c Cutoff,
 }
 
 // replayStatus describes whether viewers of a stream may still watch the replay of one of its
-// sessions. It is the zero value if the session has no separate replay video.
+// sessions.
 type replayStatus struct {
 	nextSegment   uint64 // first segment of the next session after a rollover, or 0
-	missing       bool   // the session was to be saved, but has no replay
+	ended         bool
+	unsaved       bool // the session has no replay
+	missing       bool // the session was to be saved, but has no replay
 	trimmed       bool
 	restricted    bool // the replay excludes some viewers who may watch the stream
 	accessChanged bool // the replay's privacy or passwords changed after its creation
@@ -280,15 +287,15 @@ func recentReplays(ctx context.Context, q state.Querier, stream *Video) ([]repla
 	}
 	scan := func(s scanner) (r replayStatus, err error) {
 		var privacy Privacy // 0 without a replay
-		err = s.Scan(&r.nextSegment, &r.missing, &r.trimmed, &privacy, &r.accessChanged)
+		err = s.Scan(&r.nextSegment, &r.ended, &r.unsaved, &r.missing, &r.trimmed, &privacy, &r.accessChanged)
 		r.restricted = privacy != 0 && stream.ExceedsReplay(privacy, r.accessChanged)
 		return r, err
 	}
 	// In the query, s is a session, r is its separate replay, and k is its rollover to the next
-	// session. The columns are nextSegment, missing, trimmed, the replay's privacy and
-	// accessChanged.
-	return list(ctx, q, "recent replays", scan, `SELECT coalesce(k.segment, 0), s.save_replay AND s.replay = '',
-			`+trimmedSQL+`, coalesce(r.privacy, 0), coalesce(r.access, 0) > 0
+	// session. The columns are nextSegment, ended, unsaved, missing, trimmed, the replay's privacy
+	// and accessChanged.
+	return list(ctx, q, "recent replays", scan, `SELECT coalesce(k.segment, 0), coalesce(s.end_at, 0) > 0, s.replay = '',
+			s.save_replay AND s.replay = '', `+trimmedSQL+`, coalesce(r.privacy, 0), coalesce(r.access, 0) > 0
 		FROM session s LEFT JOIN session_continuation k ON k.previous = s.uuid
 			LEFT JOIN video r ON r.uuid = s.replay AND r.id <> s.video_id
 		WHERE s.id IN (SELECT id FROM session WHERE video_id = ? ORDER BY id DESC LIMIT 128) ORDER BY s.id DESC`, stream.ID)

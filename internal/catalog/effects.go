@@ -310,3 +310,27 @@ func (c *markAudience) Declare() effect.Declaration {
 		Unguarded: true,
 	}}
 }
+
+func (*retireKey) Declare() effect.Declaration { return effect.Online(effect.Stream, effect.Always) }
+
+func (*reserveFormerKey) Declare() effect.Declaration {
+	return effect.Online(effect.Stream, effect.Sometimes)
+}
+
+func (*createCrewAccount) Declare() effect.Declaration {
+	return effect.Online(effect.Account, effect.Never)
+}
+
+func (c *hideVideo) Declare() effect.Declaration {
+	return effect.Declaration{Subject: effect.Video, Withdraws: effect.Always, Offline: &effect.Offline{
+		Target:    effect.Target{UUID: &c.UUID},
+		Unguarded: true,
+	}}
+}
+
+func (c *unhideVideo) Declare() effect.Declaration {
+	return effect.Declaration{Subject: effect.Video, Withdraws: effect.Never, Offline: &effect.Offline{
+		Target: effect.Target{UUID: &c.UUID},
+		Label:  "stream details",
+	}}
+}

@@ -67,6 +67,9 @@ func CopyReplayTx(tx *state.Tx, replay Video, video string) (int64, error) {
 	if err := writeVideo(tx, &v); err != nil {
 		return 0, err
 	}
+	if err := inheritPrivacyLimit(tx, replay.ID, v.ID); err != nil {
+		return 0, err
+	}
 	return v.ID, writeTags(tx, &v)
 }
 
@@ -98,6 +101,9 @@ func JoinReplayTx(tx *state.Tx, from, into *Video) error {
 		if _, err := tx.Exec(statement, from.ID, into.ID); err != nil {
 			return err
 		}
+	}
+	if err := inheritPrivacyLimit(tx, from.ID, into.ID); err != nil {
+		return err
 	}
 	return removeVideo(tx, from, "")
 }

@@ -135,6 +135,9 @@ func (cmd reopenStream) Apply(tx *state.Tx) (any, error) {
 	v := &e.video
 	// Without live settings, the stream has become its replay, and must be turned back.
 	if v.Live == nil {
+		if err := checkNotHidden(tx, v.ID, v.Privacy, e.saved.Privacy); err != nil {
+			return nil, err
+		}
 		if err := e.restore(tx); err != nil {
 			return nil, err
 		}

@@ -312,6 +312,9 @@ func (e endSession) createReplay(tx *state.Tx, stream Video, s Session) error {
 	if err := writeVideo(tx, &v); err != nil {
 		return err
 	}
+	if err := inheritPrivacyLimit(tx, stream.ID, v.ID); err != nil {
+		return err
+	}
 	if err := writeTags(tx, &v); err != nil {
 		return err
 	}

@@ -76,6 +76,9 @@ func (p *ReplayPart) create(tx *state.Tx, replay Video, session string) error {
 	if err := writeVideo(tx, &v); err != nil {
 		return err
 	}
+	if err := inheritPrivacyLimit(tx, replay.ID, v.ID); err != nil {
+		return err
+	}
 	if err := writeTags(tx, &v); err != nil {
 		return err
 	}

@@ -63,7 +63,7 @@ func (updateVideo) Kind() string { return "catalog.video.update/1" }
 
 // UpdateVideo updates a video. Making a stream less public also restricts the privacy of its next
 // replay. UpdateVideo can return ErrNotFound for the video or the channel, ErrInvalid, ErrRemote,
-// ErrRefusedTalk, or ErrDeclared for renaming a stream from a configuration file.
+// ErrRefusedTalk, ErrHidden, or ErrDeclared for renaming a stream from a configuration file.
 func (c *Catalog) UpdateVideo(ctx context.Context, uuid string, change VideoChange) (Video, error) {
 	var check checker
 	check.line("name", change.Name, minVideoName, maxVideoName)
@@ -143,6 +143,9 @@ func (u updateVideo) apply(tx *state.Tx, review reviewState) (any, error) {
 	isPublished := previous.Privacy == Private && v.Privacy != Private
 	if isPublished && v.MayContainRefusedTalk && review == unreviewed {
 		return nil, ErrRefusedTalk
+	}
+	if err := checkNotHidden(tx, v.ID, previous.Privacy, v.Privacy); err != nil {
+		return nil, err
 	}
 	if v.Live != nil && v.Live.Declared && v.Name != previous.Name {
 		return nil, ErrDeclared

@@ -35,6 +35,8 @@ type Target struct {
 	KeepFrame bool `json:"keepFrame,omitempty" narrow:"prefer=false"`
 	// Privacy, if set, ends the restream as soon as the stream is restricted beyond it.
 	Privacy catalog.Privacy `json:"privacy,omitempty" narrow:"none"`
+	// Narrowed says that the target is paused because the stream's audience was narrowed; see pauseTrigger.
+	Narrowed bool `json:"narrowed,omitempty" narrow:"none"`
 
 	streamconfig.Authorship
 }
@@ -87,6 +89,7 @@ type TargetView struct {
 
 	KeepFrame bool `json:"keepFrame,omitempty"`
 	Suspended bool `json:"suspended,omitempty" doc:"It was paused because a user who may have added it lost access."`
+	Narrowed  bool `json:"narrowed,omitempty" doc:"It was paused because the stream's audience was narrowed."`
 }
 
 // View returns the setting without its keys.
@@ -98,6 +101,7 @@ func (s Setting) View() (v View) {
 			Paused:    t.Paused,
 			KeepFrame: t.KeepFrame,
 			Suspended: t.Suspended,
+			Narrowed:  t.Narrowed,
 		})
 	}
 	return v
@@ -150,6 +154,7 @@ func (in RequestedTarget) resolve(old Setting, isAdmin bool) (Target, error) {
 		t = old.Targets[i]
 	}
 	t.Paused, t.KeepFrame = in.Paused, in.KeepFrame
+	t.Narrowed = t.Narrowed && t.Paused
 	// A saved key is never sent to a different URL, because the user could then capture the key on
 	// their own server.
 	if key == "" && address != "" && address == t.URL {

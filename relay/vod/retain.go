@@ -1,6 +1,7 @@
 package vod
 
 import (
+	"math"
 	"sync"
 	"time"
 
@@ -14,9 +15,10 @@ const maxRewindPause = 10 * time.Minute
 
 // retainingHub wraps the hub, the registry of live streams. It keeps an ended stream after the hub
 // has dropped it, for as long as viewers who have rewound are still reading its recording. It
-// checks no access: the server's gate does that, as for any ended stream.
+// drops a stream whose whole recording the gate withholds, and leaves other checks to the server.
 type retainingHub struct {
 	relay.Lives
+	gate relay.Gate
 
 	mu       sync.Mutex
 	retained map[media.LiveID]*retainedStream
@@ -34,11 +36,18 @@ func (h *retainingHub) Stream(id media.LiveID) (*live.Stream, bool) {
 		return s, true
 	}
 	h.mu.Lock()
-	defer h.mu.Unlock()
-	if r := h.retained[id]; r != nil && r.stream.Info().Ended {
+	r := h.retained[id]
+	h.mu.Unlock()
+	if r != nil && r.stream.Info().Ended && h.mayRewind(id) {
 		return r.stream, true
 	}
 	return nil, false
+}
+
+// mayRewind reports whether the gate allows any of a stream's recording.
+func (h *retainingHub) mayRewind(id media.LiveID) bool {
+	_, firstRecorded := relay.FirstSegment(h.gate, id)
+	return firstRecorded < math.MaxUint64
 }
 
 // retain keeps a stream for another maxRewindPause, because a viewer is reading its recording. It
@@ -79,5 +88,5 @@ func (h *retainingHub) streamOf(session string) *live.Stream {
 // is the case while the session's stream is retained and the gate does not withhold all of it.
 func (s *Server) Rewinding(session string) bool {
 	stream := s.hub.streamOf(session)
-	return stream != nil && relay.AdmittedWindow(s.gate, stream, media.Main) != nil
+	return stream != nil && s.hub.mayRewind(stream.ID()) && relay.AdmittedWindow(s.gate, stream, media.Main) != nil
 }

@@ -1,6 +1,7 @@
 package vod
 
 import (
+	"math"
 	"net/http"
 	"testing"
 	"testing/synctest"
@@ -10,7 +11,14 @@ import (
 	"shoal/relay"
 )
 
-type withdrawableGate struct{ withdrawn bool }
+type withdrawableGate struct {
+	withdrawn     bool
+	firstRecorded uint64
+}
+
+func (g *withdrawableGate) FirstSegment(media.LiveID) (buffered, recorded uint64) {
+	return 0, g.firstRecorded
+}
 
 func (*withdrawableGate) Admit(media.LiveID, string) relay.Verdict          { return relay.Open }
 func (g *withdrawableGate) AdmitEpoch(media.LiveID, media.Epoch, bool) bool { return !g.withdrawn }
@@ -18,15 +26,16 @@ func (g *withdrawableGate) AdmitEpoch(media.LiveID, media.Epoch, bool) bool { re
 func TestRewindAfterEnd(t *testing.T) {
 	loadClip(t)
 	for name, tt := range map[string]struct {
-		requests  int // one every five minutes
-		pause     time.Duration
-		withdrawn bool
-		want      int
+		requests int // one every five minutes
+		pause    time.Duration
+		gate     withdrawableGate // after the pause
+		want     int
 	}{
-		"watching":       {6, time.Minute, false, http.StatusOK},
-		"left":           {1, maxRewindPause + time.Second, false, http.StatusNotFound},
-		"never stopping": {7, 6 * time.Minute, false, http.StatusNotFound},
-		"withdrawn":      {1, 0, true, http.StatusNotFound},
+		"watching":       {6, time.Minute, withdrawableGate{}, http.StatusOK},
+		"left":           {1, maxRewindPause + time.Second, withdrawableGate{}, http.StatusNotFound},
+		"never stopping": {7, 6 * time.Minute, withdrawableGate{}, http.StatusNotFound},
+		"withdrawn":      {1, 0, withdrawableGate{withdrawn: true}, http.StatusNotFound},
+		"no replay":      {0, 0, withdrawableGate{firstRecorded: math.MaxUint64}, http.StatusNotFound},
 	} {
 		t.Run(name, func(t *testing.T) {
 			synctest.Test(t, func(t *testing.T) {
@@ -55,7 +64,7 @@ func TestRewindAfterEnd(t *testing.T) {
 					check(http.StatusOK)
 				}
 				time.Sleep(tt.pause)
-				gate.withdrawn = tt.withdrawn
+				*gate = tt.gate
 				check(tt.want)
 			})
 		})

@@ -52,7 +52,7 @@ func New(library Library, hub hls.Hub, gate hls.Gate, log *slog.Logger, reg prom
 		deriver: hls.NewDeriver(),
 		log:     log,
 	}
-	s.hub = &retainingHub{Lives: hub, retained: map[media.LiveID]*retainedStream{}}
+	s.hub = &retainingHub{Lives: hub, gate: s.gate, retained: map[media.LiveID]*retainedStream{}}
 	s.cache = newPlaylistCache(func(start time.Time) { s.metrics.timeRender(start) })
 	s.rewinds.all = map[media.LiveID]rewindState{}
 	var err error

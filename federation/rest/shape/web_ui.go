@@ -18,7 +18,7 @@ type Node struct {
 	Avatar   string    `json:"avatar,omitempty" doc:"Path of the instance's avatar."`
 	Banner   string    `json:"banner,omitempty" doc:"Path of the instance's banner."`
 	Sharing  string    `json:"sharing,omitempty" enum:"local,on,auto" doc:"Scope of peer-to-peer sharing: the same network, all viewers, or those who agree once the Internet line is filling. Peers can see each other's IP addresses."`
-	Encoder  []Encoder `json:"encoder,omitempty" doc:"Encoder settings, including stream keys. Present only in demo mode."`
+	Encoder  []Encoder `json:"encoder,omitempty" doc:"Encoder settings. Present only in demo mode. The keys are empty except for administrators."`
 	Host     string    `json:"host,omitempty" doc:"The instance's federation hostname; absent if federation is disabled."`
 	Hosts    []string  `json:"hosts,omitempty" doc:"Addresses at which other devices can reach the server. Present only for requests from the server itself."`
 
@@ -208,6 +208,8 @@ type Me struct {
 	Stations []MyStation  `json:"stations,omitempty" doc:"The radio stations that the user owns or is in the crew of."`
 	Crews    []Membership `json:"crews,omitempty"`
 	Sections []string     `json:"sections,omitempty" doc:"The optional parts of the navigation that have content: rooms, subscriptions, playlists, moderation."`
+
+	CrewAccount bool `json:"crewAccount,omitempty" doc:"The account came from a crew invitation, and cannot have streams of its own."`
 
 	UnsynchronizedTime *time.Time `json:"unsynchronizedTime,omitempty" doc:"The system clock. Present only for administrators of an appliance that has no time server."`
 	Appliance          bool       `json:"appliance,omitempty" doc:"Whether the node runs the appliance image. Present only for administrators."`

@@ -81,13 +81,7 @@ func (r Routes) register(c *api.Call, _ *api.None, b *crewRegistration) (none ap
 		return none, err
 	}
 	return none, r.join(c, l, func(ctx context.Context) (catalog.User, error) {
-		return r.Catalog.CreateUser(ctx, catalog.NewUser{
-			Name:         b.Username,
-			PasswordHash: hash,
-			Role:         catalog.RegularUser,
-			Quota:        settings.Users.Quota,
-			DailyQuota:   settings.Users.DailyQuota,
-		})
+		return r.Catalog.CreateCrewAccount(ctx, b.Username, hash, settings.Users.DailyQuota)
 	})
 }
 

@@ -45,6 +45,8 @@ type Live struct {
 	// Presenter is the name of the radio presenter whose password was used as the stream key. It is
 	// empty if the ordinary stream key was used.
 	Presenter string `json:"-"`
+	// FormerKey is set if the key that was used has been replaced.
+	FormerKey FormerKey `json:"-"`
 }
 
 // leavesNoRecord reports whether the stream's broadcasts are forgotten when they end.

@@ -266,7 +266,9 @@ func (f *Feed) Flush(flush func() error) { f.session.Load().Flush(flush) }
 // Close closes the feed's sessions.
 func (f *Feed) Close(d DisconnectReason) {
 	f.completeMove()
-	f.session.Load().Close(d)
+	s := f.session.Load()
+	s.hasStopped.Store(s.isDeliberateStop(d))
+	s.Close(d)
 }
 
 // Done returns a channel that is closed when the server disconnects the encoder. The channel stays

@@ -81,6 +81,8 @@ type Options struct {
 	SupportsFillers func() bool
 	// Shadows fetches the streams for which this node is the shadow (backup node). May be nil.
 	Shadows Shadows
+	// Reservations lets encoders reconnect with former keys. May be nil.
+	Reservations Reservations
 	// Delays reports on safety delays. May be nil.
 	Delays Delays
 	// InUse reports whether another component feeds or needs a stream. If so, the stream stays in
@@ -106,6 +108,7 @@ type Lives struct {
 
 	openCache openCache
 	sourceLog *sourceLog
+	keyUses   keyUses
 
 	journal    *journal
 	commitLock chan struct{} // lock for committing journaled broadcasts
@@ -195,9 +198,12 @@ func (l *Lives) dropActor(a *actor) {
 func (l *Lives) Publish(ctx context.Context, r Request) (*Session, error) {
 	for {
 		settings, err := l.Register.ByKey(ctx, r.Key)
+		connectsWithFormerKey := settings.FormerKey.ID != "" && r.previous == nil
 		switch {
 		case err != nil:
 			return nil, err
+		case connectsWithFormerKey && !l.mayReconnect(&settings, &r):
+			return nil, ErrUnknownKey
 		case l.Draining != nil && l.Draining():
 			return nil, errDraining
 		case r.previous != nil && settings.ID == r.previous.StreamID():
@@ -216,7 +222,7 @@ func (l *Lives) Publish(ctx context.Context, r Request) (*Session, error) {
 		// request counts only for a new connection, not for a move to or from the rehearsal.
 		winsBySetting := settings.NewestWins && !r.Yield
 		winsByRequest := r.Replace && r.previous == nil
-		settings.NewestWins = winsBySetting || winsByRequest
+		settings.NewestWins = (winsBySetting || winsByRequest) && !connectsWithFormerKey
 		a, ok := l.ensureActor(&settings)
 		if !ok {
 			return nil, ErrStopping

@@ -18,13 +18,15 @@ type Departure struct {
 	HasStopped bool
 }
 
-// presenterHasStopped reports whether a session ends because its presenter pressed Stop. Icecast has no
-// message for that: the software just closes a connection that was still working.
+// presenterHasStopped reports whether a session ends because its presenter pressed Stop.
 func (s *Session) presenterHasStopped(reason DisconnectReason) bool {
-	switch {
-	case s.presenter == "":
-		return false
-	case s.request.Protocol == icecastProtocol:
+	return s.presenter != "" && s.isDeliberateStop(reason)
+}
+
+// isDeliberateStop reports whether a session ends because someone has stopped its encoder. Icecast has
+// no message for that: the software just closes a connection that was still working.
+func (s *Session) isDeliberateStop(reason DisconnectReason) bool {
+	if s.request.Protocol == icecastProtocol {
 		return reason == Lost && !s.stalled()
 	}
 	return reason == CleanStop

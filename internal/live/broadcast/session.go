@@ -56,10 +56,12 @@ type Session struct {
 	epoch            media.Epoch
 	request          Request // with its Key cleared
 	key              string
-	keyCheckedIndex  uint64 // the state index at which key was last valid; owned by the watcher
-	presenter        string // the presenter who logged in with key, if any
-	program          string // the program that the fallback is playing; guarded by the actor's mutex
-	planned          bool   // the fallback is playing as scheduled; guarded by the actor's mutex
+	keyCheckedIndex  uint64       // the state index at which key was last valid; owned by the watcher
+	formerKey        FormerKey    // set once key has been replaced; owned by the watcher
+	hasStopped       *atomic.Bool // the encoder has left on purpose; shared by the sessions of a Feed
+	presenter        string       // the presenter who logged in with key, if any
+	program          string       // the program that the fallback is playing; guarded by the actor's mutex
+	planned          bool         // the fallback is playing as scheduled; guarded by the actor's mutex
 	delivered        mediaTally
 	bitRateLimiter   windowLimiter
 	alternateLimiter windowLimiter // limits the total bit rate of the alternate video tracks
@@ -106,10 +108,11 @@ func newSession(a *actor, stream *live.Stream, epoch media.Epoch, r Request, lim
 		done:           make(chan struct{}),
 		ended:          make(chan struct{}),
 		disconnectOnce: new(sync.Once),
+		hasStopped:     new(atomic.Bool),
 	}
 	if previous != nil {
 		// The encoder has moved here from another session, and still waits on that Done channel.
-		s.done, s.disconnectOnce = previous.done, previous.disconnectOnce
+		s.done, s.disconnectOnce, s.hasStopped = previous.done, previous.disconnectOnce, previous.hasStopped
 	}
 	s.alternateLimiter = s.bitRateLimiter
 	s.openedAt = time.Now()

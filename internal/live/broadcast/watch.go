@@ -48,10 +48,12 @@ func (l *Lives) Run(ctx context.Context) error {
 			delay = w.poll(ctx, c, time.Now())
 		} else {
 			w.index = l.Cluster.Index()
-			for _, a := range w.openActors() {
+			actors := w.openActors()
+			for _, a := range actors {
 				w.recheckKey(ctx, a)
 				a.confirmIfUnsettled()
 			}
+			w.updateReservations(ctx, actors)
 			w.sweepOrphans()
 		}
 	}
@@ -77,6 +79,9 @@ type watcher struct {
 	lastCheck         time.Time
 	lastCommitAttempt time.Time // the last attempt to commit the journal
 	failing           bool      // the last checkAll failed
+
+	reservations      []Reservation
+	reservationsIndex uint64 // the index at which they were read
 }
 
 // poll runs the checks that are due, and returns the delay until the next poll.
@@ -200,6 +205,7 @@ func (w *watcher) checkAll(ctx context.Context, c Cluster, actors []*actor, time
 		w.recheckKey(ctx, a)
 		a.reconcile(ctx, c, openSessions, timerFired)
 	}
+	w.updateReservations(ctx, actors)
 	if timerFired {
 		w.sweepOrphans()
 	}
@@ -235,7 +241,7 @@ func (w *watcher) recheckKey(ctx context.Context, a *actor) {
 	if s == nil || s.keyCheckedIndex == w.index {
 		return
 	}
-	_, err := w.Register.ByKey(ctx, s.key)
+	settings, err := w.Register.ByKey(ctx, s.key)
 	refusal, isRefused := errors.AsType[*Refusal](err)
 	switch {
 	case errors.Is(err, ErrUnknownKey) || isRefused && refusal.Reason == refusalBlocked:
@@ -244,7 +250,7 @@ func (w *watcher) recheckKey(ctx context.Context, a *actor) {
 	case err != nil && !isRefused:
 		return // the next check tries again
 	}
-	s.keyCheckedIndex = w.index
+	s.keyCheckedIndex, s.formerKey = w.index, settings.FormerKey
 }
 
 // updateResponsibility takes over a broadcast if this node has become responsible for it, and

@@ -86,7 +86,7 @@ func Reason(err error) string {
 // Job is one running job. It is passed to Spec.Run, which uses it to report its status.
 type Job struct {
 	Stream media.LiveID
-	Key    string // the stream key
+	Key    string // the stream key when the job started; see StreamKey
 	Admin  bool   // an administrator saved the setting, so it may name private addresses
 
 	supervisor *Supervisor

@@ -90,3 +90,16 @@ func (j *Job) Authorize(ctx context.Context) error {
 	}
 	return nil
 }
+
+// StreamKey returns the current key of the job's stream. The key can change while the job runs, so a
+// job must get it for each session that it opens.
+func (j *Job) StreamKey(ctx context.Context) string {
+	if j.supervisor == nil {
+		return j.Key
+	}
+	now, err := j.supervisor.current(ctx)
+	if err != nil {
+		return j.Key // if it is outdated, the session is refused and the job tries again
+	}
+	return findPlan(now.plans, j.id.stream, j.id.name).Key
+}

@@ -178,9 +178,9 @@ func Register[T any](s *Supervisor, spec Spec[T]) {
 			values = spec.Split(setting)
 		}
 		for name, value := range values {
-			// The job restarts when its version changes: its value, the stream key or the admin
-			// flag.
-			version, err := json.Marshal([]any{value, e.Key, e.Admin})
+			// The job restarts when its version changes: its value or the admin flag. A new stream key
+			// must not interrupt it; see Job.StreamKey.
+			version, err := json.Marshal([]any{value, e.Admin})
 			if err != nil {
 				return p, fmt.Errorf("encode %s setting: %w", e.Name, err)
 			}

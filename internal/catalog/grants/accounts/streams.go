@@ -5,6 +5,7 @@ import (
 	"errors"
 	"fmt"
 
+	"shoal/cluster/state"
 	"shoal/internal/catalog"
 	"shoal/internal/catalog/grants"
 )
@@ -16,9 +17,8 @@ var StreamKeys = &grants.Kind{
 	List:           listStreamKeys,
 	Revoke:         replaceStreamKey,
 
-	// When a person leaves, the owner decides, because a new key takes an encoder off the air until
-	// someone enters the key there.
-	CrewLeft:  grants.AskOwner,
+	CrewLeft: grants.Revoke,
+	// The owners decide, because every encoder of every user would need a new key.
 	AdminLeft: grants.AskOwner,
 	Theft:     grants.Revoke,
 	Restore:   grants.Revoke,
@@ -39,8 +39,13 @@ func listStreamKeys(ctx context.Context, v grants.View) (all []grants.Grant, err
 }
 
 func replaceStreamKey(ctx context.Context, r grants.Revocation) error {
-	_, err := r.Catalog.RotateKey(ctx, r.Grant.Subject)
-	if errors.Is(err, catalog.ErrDeclared) {
+	var err error
+	if r.Event.Type == grants.CrewLeft {
+		err = r.Catalog.RetireKey(ctx, r.Grant.Subject) // a connected encoder stays on the air
+	} else {
+		_, err = r.Catalog.RotateKey(ctx, r.Grant.Subject)
+	}
+	if errors.Is(err, catalog.ErrDeclared) || errors.Is(err, state.ErrNotYet) {
 		return fmt.Errorf("%w: %w", grants.ErrKept, err)
 	}
 	return err

@@ -22,6 +22,9 @@ import (
 // Catalog is the part of the catalog that the register uses.
 type Catalog interface {
 	LiveByKey(ctx context.Context, key string) (catalog.Video, error)
+	FormerKey(ctx context.Context, key string) (catalog.FormerKey, error)
+	ReservedFormerKeys(ctx context.Context) ([]catalog.FormerKey, error)
+	ReserveFormerKey(ctx context.Context, id, encoder string) error
 	Video(ctx context.Context, ref string) (catalog.Video, error)
 	User(ctx context.Context, id int64) (catalog.User, error)
 	Settings(ctx context.Context) (catalog.Settings, error)
@@ -107,6 +110,10 @@ var (
 // ByKey implements broadcast.Register.
 func (r *Register) ByKey(ctx context.Context, key string) (broadcast.Live, error) {
 	v, err := r.catalog.LiveByKey(ctx, key)
+	var former broadcast.FormerKey
+	if errors.Is(err, catalog.ErrNotFound) {
+		v, former, err = r.byFormerKey(ctx, key)
+	}
 	presenter := ""
 	// The key may be a radio presenter's password instead, which leads to the station's real key.
 	if errors.Is(err, catalog.ErrNotFound) && r.Presenter != nil {
@@ -128,7 +135,7 @@ func (r *Register) ByKey(ctx context.Context, key string) (broadcast.Live, error
 	if err != nil {
 		return broadcast.Live{}, fmt.Errorf("read the current talk: %w", err)
 	}
-	l.Presenter, l.TalkMark = presenter, markID(mark)
+	l.Presenter, l.FormerKey, l.TalkMark = presenter, former, markID(mark)
 	if v.State == catalog.LiveEnded {
 		return broadcast.Live{}, errEnded
 	}

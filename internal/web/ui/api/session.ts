@@ -26,6 +26,7 @@ export interface Me {
   account: Named & { description?: string | null };
   channels: MyChannel[];
   crews?: Reply<"getSession">["crews"];
+  crewAccount?: boolean;
   sections?: Reply<"getSession">["sections"];
   /** Bytes, -1 for no limit. */
   quota: number;

@@ -49,7 +49,7 @@ function askToRemove(channel: string, id: number, name: string, hasJoined: boole
   const submit = worded("button", "crew.remove", { type: "submit", class: "button danger" });
   const actions = el("div", { class: "form-actions" }, submit);
   const question = el("form", { class: "form" }, words("p", "crew.remove.text"), reset.row, actions);
-  if (hasJoined) reset.row.before(words("p", "crew.remove.links"));
+  if (hasJoined) reset.row.before(words("p", "crew.remove.links"), words("p", "crew.remove.newKeys"));
   onSubmit(question, {
     transient: true,
     send: async () => {

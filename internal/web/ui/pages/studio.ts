@@ -81,7 +81,8 @@ async function look(): Promise<void> {
 const form = find<HTMLFormElement>("#create-form");
 const joined = me.crews?.filter((crew) => crew.accepted).map((crew) => crew.channel) ?? [];
 // A user who has stored nothing probably has the account only to be in a crew.
-const channels = me.used === 0 ? [...joined, ...me.channels] : [...me.channels, ...joined];
+const own = me.crewAccount && joined.length > 0 ? [] : me.channels;
+const channels = me.used === 0 ? [...joined, ...own] : [...own, ...joined];
 fillChannels(field<HTMLSelectElement>(form, "channel"), channels);
 void import("../rooms/limit.ts").then((m) => m.warnOfLimit(field<HTMLSelectElement>(form, "channel"), channels, me.role === role.admin));
 const who = new PrivacyChoice(form, privacy.unlisted, false);

@@ -112,7 +112,9 @@ class TargetFields {
   }
 
   showSuspension(suspended: Target[]): void {
-    const isSuspended = suspended.some(({ id }) => id === this.saved?.id);
+    const target = suspended.find(({ id }) => id === this.saved?.id);
+    const isSuspended = target !== undefined;
+    if (target) say(this.suspension, target.suspended ? "suspended.target" : "suspended.narrowed");
     // Otherwise, saving a form that was already open would enable the target again.
     if (isSuspended && this.suspension.hidden) this.enabled.checked = false;
     this.suspension.hidden = !isSuspended;
@@ -188,7 +190,7 @@ export default function restream(context: Context): Panel {
     read: () => ({ targets: targets.map((target) => target.read()) }),
     status: ({ status, value }) => {
       takeover.hidden = !status.some((job) => job.reason === "gateway");
-      const suspended = value?.targets.filter((target) => target.suspended) ?? [];
+      const suspended = value?.targets.filter((target) => target.suspended || target.narrowed) ?? [];
       if (suspended.length > 0) markSuspended(panel);
       for (const target of targets) {
         target.showStatus(status);
