@@ -318,7 +318,8 @@ func TestConfiguredStreams(t *testing.T) {
 		"shoal.rtmpUrls.1", "rtmp://192.0.2.77:1935/live", "shoal.rtmpUrls.2", "rtmp://[2001:db8::7]:1935/live")
 
 	node := s.do("", "GET", "/api/v1/shoal/node", nil).want(200)
-	node.wantFields("version", "1.2.3", "rtmpPort", 1935, "setUp", false, "hosts", nil, "encoder.0.live", uuid, "encoder.0.key", "", "language", "en")
+	node.wantFields("version", "1.2.3", "rtmpPort", 1935, "setUp", false, "hosts", nil, "language", "en")
+	node.wantFields("encoder.0.live", uuid, "encoder.0.key", "")
 	s.do("alice", "GET", "/api/v1/shoal/node", nil).want(200).wantFields("encoder.0.key", "")
 	s.do("root", "GET", "/api/v1/shoal/node", nil).want(200).wantFields("encoder.0.key", "a-stage-key")
 	if node.Header().Get("Access-Control-Allow-Origin") != "" {

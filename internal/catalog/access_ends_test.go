@@ -22,8 +22,10 @@ func TestFormerKeys(t *testing.T) {
 
 	assert.NoError(t, c.RetireKey(ctx, v.UUID))
 	want := FormerKey{ID: former.ID, Stream: v.UUID, Encoder: "encoder"}
-	if got, err := c.ReservedFormerKeys(ctx); err != nil || len(got) != 1 || got[0] != want {
-		t.Errorf("after a second departure: got %v, %v; want %v", got, err, want)
+	got, err := c.ReservedFormerKeys(ctx)
+	assert.NoError(t, err)
+	if len(got) != 1 || got[0] != want {
+		t.Errorf("after a second departure: got %v, want %v", got, want)
 	}
 	assert.NoError(t, second(c.RotateKey(ctx, v.UUID)))
 	wantRefusal(t, "the former key after a reset", second(c.FormerKey(ctx, v.Live.Key)), ErrNotFound)
@@ -71,8 +73,9 @@ func TestRewindEndsWithoutReplay(t *testing.T) {
 		v := makeLive(t, c, tt.stream)
 		wantRecorded := func(when string, want uint64) {
 			cutoff, err := c.Cutoff(t.Context(), v.UUID)
-			if _, got := cutoff.FirstSegment(); err != nil || got != want {
-				t.Errorf("%s, %s: the recording is served from segment %d, want %d (%v)", name, when, got, want, err)
+			assert.NoError(t, err)
+			if _, got := cutoff.FirstSegment(); got != want {
+				t.Errorf("%s, %s: the recording is served from segment %d, want %d", name, when, got, want)
 			}
 		}
 		session := begin(t, c, v.UUID, s.Now())

@@ -25,7 +25,8 @@ func (l *lister) applySchedule(extra *conditions) error {
 	}
 	// A blocked user's stream cannot start.
 	extra.where += fmt.Sprintf(` AND (v.class %% 256 / 4 <> %d OR NOT EXISTS (
-		SELECT 1 FROM account owner CROSS JOIN user u ON u.id = owner.user_id WHERE owner.id = v.account_id AND u.blocked))`, WaitingForLive)
+		SELECT 1 FROM account owner CROSS JOIN user u ON u.id = owner.user_id
+		WHERE owner.id = v.account_id AND u.blocked))`, WaitingForLive)
 	nextStartExpr, err := l.nextStart()
 	if l.filter.OnlyScheduled {
 		// Keep a waiting stream only if it has a next start. The indexed column class packs several
