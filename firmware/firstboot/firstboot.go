@@ -20,6 +20,7 @@ import (
 	"shoal/internal/catalog"
 	"shoal/internal/catalog/auth"
 	"shoal/internal/network/control"
+	"shoal/internal/sys/retry"
 )
 
 const (
@@ -99,6 +100,19 @@ func (s *Service) Run(ctx context.Context) {
 		s.opts.Restart()
 	} else if ctx.Err() == nil {
 		s.pending.Store(false)
+	}
+}
+
+// KeepReachable lets the board open its Wi-Fi without a password until the appliance is claimed, or ctx ends.
+func (s *Service) KeepReachable(ctx context.Context) {
+	runner := provision.TaskRunner{Helper: s.opts.Helper, Log: s.opts.Log}
+	for !errors.Is(s.checkNeverUsed(ctx), auth.ErrClaimed) {
+		if s.Unclaimed(ctx) == nil {
+			runner.ReportAwaitsSetup(ctx)
+		}
+		if retry.Sleep(ctx, provision.SetupRenewalInterval) != nil {
+			return
+		}
 	}
 }
 

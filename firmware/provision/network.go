@@ -65,7 +65,7 @@ type WiFi struct {
 type AccessPoint struct {
 	Mode     string `json:"mode"`               // empty means AccessPointAuto
 	Name     string `json:"name"`               // SSID; empty for the host name
-	Password string `json:"password,omitempty"` // empty for an open network
+	Password string `json:"password,omitempty"` // without one, it opens only for a board's first setup
 }
 
 // NetworkChange replaces all network settings.

@@ -54,6 +54,11 @@ type Service struct {
 	joinFailed      bool     // the current attempt to join Wi-Fi has timed out
 	lastError       string   // the last error that reconcile has logged
 
+	// See permittedNetwork.
+	awaitsSetupUntil time.Time
+	isUnprotected    bool // the access point is open, and has no password
+	closedReported   bool
+
 	// testGateway checks whether the configured gateway answers before gatewayDeadline.
 	gateway         gatewayState
 	gatewayDeadline time.Time
@@ -79,6 +84,7 @@ func (s *Service) Register(mux *http.ServeMux) {
 	helper.Handle(mux, CallNetworkPrefer, s.sys.preferInterface) // must not wait for the radio
 	handle(s, mux, callTasks, func(struct{}) (Tasks, error) { return s.state.Tasks, nil })
 	handle(s, mux, callTaskResult, s.finishTask)
+	handle(s, mux, callAwaitsSetup, s.renewSetupPermission)
 	helper.Handle(mux, CallDiskList, s.diskStatus)
 	helper.Handle(mux, CallDiskSetUp, s.requestDisk)
 }
@@ -164,7 +170,10 @@ func (s *Service) reconcile(ctx context.Context) {
 func (s *Service) reconcileWiFi(ctx context.Context, interfaces []Interface) error {
 	before := s.wifiState
 	var radioErr error
-	s.wifiState, radioErr = s.radio.reconcile(ctx, s.state.Network, s.revision, interfaces)
+	permitted := s.permittedNetwork()
+	s.wifiState, radioErr = s.radio.reconcile(ctx, permitted, s.revision, interfaces)
+	s.isUnprotected = s.wifiState == WiFiAccessPoint && permitted.AccessPoint.Password == ""
+	s.reportClosedAccessPoint(permitted)
 	dnsErr := s.updateDNS(ctx)
 	if s.wifiState != before {
 		s.sys.Log.Info("Wi-Fi state changed", "state", s.wifiState, "interface", s.radio.iface)

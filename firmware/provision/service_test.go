@@ -39,6 +39,7 @@ func withService(t *testing.T, n Network, interfaces []Interface, f func(running
 		b.boot()
 		b.interfaces = interfaces
 		s := NewService(b.System, DefaultTiming())
+		s.awaitsSetupUntil = time.Now().AddDate(1, 0, 0)
 		ctx, cancel := context.WithCancel(t.Context())
 		defer cancel()
 		go func() { _ = s.Run(ctx) }()
@@ -115,6 +116,40 @@ func TestAccessPointWithoutNetwork(t *testing.T) {
 		b.wantMissing(wirelessNetworkFile)
 		b.plug(wired, wlan)
 		b.staysQuiet(WiFiIdle)
+	})
+}
+
+func TestAccessPointNeedsPasswordAfterSetup(t *testing.T) {
+	for _, mode := range []string{AccessPointAuto, AccessPointAlways} {
+		withService(t, Network{AccessPoint: AccessPoint{Mode: mode}}, []Interface{linkLocal}, func(b runningBoard) {
+			b.service.calls <- func() { _, _ = b.service.renewSetupPermission(struct{}{}) }
+			b.after(time.Minute, WiFiAbsent) // the node stops renewing
+			b.plug(linkLocal, wlan)
+			b.after(time.Hour, WiFiIdle)
+			b.wantFile(cardDir+"/"+logFile, "access_point_password")
+
+			_, err := b.set(NetworkChange{Network: Network{AccessPoint: AccessPoint{Mode: AccessPointAlways, Password: "hall-secret"}}})
+			assert.NoError(t, err)
+			b.after(time.Minute, WiFiAccessPoint)
+			b.wantFile(hostapdFile, "wpa_psk=")
+
+			b.plug(wired, wlan)
+			_, err = b.set(NetworkChange{Network: Network{AccessPoint: AccessPoint{Mode: mode}}})
+			assert.NoError(t, err)
+			b.after(time.Minute, WiFiIdle)
+		})
+	}
+}
+
+func TestAccessPointStaysOpenDuringSetup(t *testing.T) {
+	withService(t, Network{}, []Interface{linkLocal, wlan}, func(b runningBoard) {
+		b.after(time.Minute, WiFiAccessPoint)
+		b.service.calls <- func() { b.service.awaitsSetupUntil = time.Time{} }
+		b.staysQuiet(WiFiAccessPoint)
+		b.plug(wired, wlanAP)
+		b.after(time.Minute, WiFiIdle)
+		b.plug(linkLocal, wlan)
+		b.after(time.Hour, WiFiIdle)
 	})
 }
 

@@ -83,6 +83,7 @@ func newServices(ctx context.Context, s *streams) (_ *services, err error) {
 		})
 		n.health.Ready("setup", n.firstBoot.Ready)
 		n.serve(task("first boot", n.firstBoot.Run))
+		n.serve(task("setup Wi-Fi", n.firstBoot.KeepReachable))
 	}
 	if err := n.attachMembership(); err != nil {
 		return nil, err

@@ -24,7 +24,8 @@ gateway:
 dns:
 
 # The board's own Wi-Fi network: auto (while it has no other network), always or off.
-# By default it has the board's name and no password. A Raspberry Pi serves 7 to 10 devices.
+# By default it has the board's name. Without a password, it opens only until the board is set up.
+# A Raspberry Pi serves 7 to 10 devices.
 access_point:
 access_point_name:
 access_point_password:

@@ -55,7 +55,7 @@ type NetworkSettings struct {
 type NetworkChange struct {
 	NetworkSettings
 	WiFiPassword        *string `json:"wifiPassword" doc:"Omit it to keep the stored password. Empty means an open network."`
-	AccessPointPassword *string `json:"accessPointPassword" doc:"Omit it to keep the stored password. Empty means an open network."`
+	AccessPointPassword *string `json:"accessPointPassword" doc:"Omit it to keep the stored password. Without one, the access point does not open."`
 }
 
 // Network holds a board's network settings and their current state.

@@ -7,11 +7,13 @@ import "../words/login.ts";
 import { startPage } from "./common.ts";
 
 const claimUrl = "/api/v1/shoal/appliance/claim";
+const accessPointAddress = "10.42.0.1";
 
 startPage();
 const form = find<HTMLFormElement>("#welcome-form");
 const password = field(form, "password");
 addReveal(password);
+find("#welcome-wifi").hidden = location.hostname !== accessPointAddress;
 
 onSubmit(form, {
   transient: true,
