@@ -61,10 +61,16 @@ func (p phonePage) checkLayout(name string) {
 // restoreAndLogIn restores the selected backup, and logs in as root with a password.
 func (p phonePage) restoreAndLogIn(password string) {
 	p.t.Helper()
-	p.waitForText("#restore-warning", "visible again")
+	p.waitForText("#restore-warning", "stay private")
 	p.waitForText("#restore-date", "Date of this backup")
 	p.checkLayout("restore")
 	p.Click("#restore-send")
+	p.logIn(password)
+}
+
+// logIn waits for the login page, and logs in as root.
+func (p phonePage) logIn(password string) {
+	p.t.Helper()
 	p.waitForText("#login-form .reveal", "") // the form cannot be sent before its script has run
 	p.fill("#username", "root")
 	p.fill("#password", password+"\r")
@@ -79,6 +85,11 @@ func (p phonePage) checkDateOfUpload() {
 		State: func(io.Writer) (uint64, error) { return 1, nil },
 	})
 	assert.NoError(p.t, err)
+	p.chooseBackup(file.Bytes())
+	p.waitForText("#restore-date", "2021")
+}
+
+func (p phonePage) chooseBackup(content []byte) {
 	p.Do(fmt.Sprintf(`{
 		const transfer = new DataTransfer();
 		transfer.items.add(new File([Uint8Array.from(atob(%q), (c) => c.charCodeAt(0))], "shoal.backup"));
@@ -86,8 +97,7 @@ func (p phonePage) checkDateOfUpload() {
 		const input = document.querySelector("#restore-file");
 		input.files = transfer.files;
 		input.dispatchEvent(new Event("change"));
-	}`, base64.StdEncoding.EncodeToString(file.Bytes())))
-	p.waitForText("#restore-date", "2021")
+	}`, base64.StdEncoding.EncodeToString(content)))
 }
 
 // replays returns the UUIDs of the replays by privacy.

@@ -21,6 +21,11 @@ const next = new URLSearchParams(location.search).get("next");
 find("#login-forgot-command").textContent = "shoal password root";
 const node = getNode().catch(ignoreFailure);
 void node.then((n) => (find("#login-first").hidden = n?.setUp !== false));
+void node.then(async (n) => {
+  if (isSecureContext || !n?.secureOrigin) return;
+  const { offerSecureLogin } = await import("../network/secure-login.ts");
+  await offerSecureLogin(n.secureOrigin, form);
+});
 void getSignup().then(
   (signup) => {
     find("#login-account").hidden = signup !== undefined;
