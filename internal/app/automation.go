@@ -25,9 +25,7 @@ func (n *features) attachHeartbeat(monitor *alerts.Monitor) {
 		Setting: siteconfig.Cached[heartbeat.Setting](n.siteConfig, heartbeat.SettingName),
 		Review:  n.review,
 		Healthy: func(ctx context.Context) bool {
-			// Alerts ignore a venue's node that is off between broadcasts. It may be broken
-			// instead, so any offline node stops the heartbeat.
-			return n.members.AreAllOnline(ctx) && monitor.Healthy(ctx)
+			return n.serverChecks().IsComplete(ctx) && monitor.Healthy(ctx)
 		},
 	}
 	n.mount(sender)

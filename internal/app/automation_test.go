@@ -81,6 +81,13 @@ func TestAutomationAtVenue(t *testing.T) {
 		eventually.NoError(hall.t, "the heartbeat", func() error { return hall.curl(state, shoalAPI+"/heartbeat", "-XPOST", "-H", bearer) })
 	}
 	awaitHeartbeat(`"sent"`)
+	// A board is off between events, which is no fault.
+	hall.stop()
+	eventually.NoError(hall.t, "the board's absence", func() error { return cloud.curl(`"alive":false`, shoalAPI+"/nodes", "-H", bearer) })
+	eventually.NoError(hall.t, "a heartbeat", func() error { return cloud.curl(`"sent"`, shoalAPI+"/heartbeat", "-XPOST", "-H", bearer) })
+	hall.start()
+	admin = hall.loggedInAs("root", apptest.RootPassword) // at its new port
+	awaitHeartbeat(`"sent"`)
 
 	link := shoalAPI + "/control/" + room.controlKey
 	awaitStatus := func(n *rolloutNode, want string) {

@@ -38,16 +38,7 @@ func (n *features) attachChecks() {
 	n.checks.Add(n.backups.Check())
 	n.checks.Add(lifecycle.Outcomes{Catalog: n.catalog, Node: n.agent, Clock: n.cluster}.Checks()...)
 
-	cluster := servers.Cluster{
-		Data:       n.cfg.Data,
-		Agent:      n.agent,
-		Lives:      n.lives,
-		Catalog:    n.catalog,
-		Streams:    n.monitor,
-		Controller: n.controller,
-		Relay:      n.relay,
-	}
-	n.checks.Add(cluster.Checks()...)
+	n.checks.Add(n.serverChecks().Checks()...)
 	n.checks.Add(n.queue.Checks()...)
 	n.checks.Add(n.review.Check())
 	n.checks.Add(damage.Check(n.cfg.Data))
@@ -71,4 +62,16 @@ func (n *features) attachSpeechChecks() {
 
 func (n *streams) talkIntervals() talks.Intervals {
 	return talks.Intervals{Store: n.talks, Library: n.library, StartsByItself: n.calendar.HasCalendar}
+}
+
+func (n *features) serverChecks() servers.Cluster {
+	return servers.Cluster{
+		Data:       n.cfg.Data,
+		Agent:      n.agent,
+		Lives:      n.lives,
+		Catalog:    n.catalog,
+		Streams:    n.monitor,
+		Controller: n.controller,
+		Relay:      n.relay,
+	}
 }

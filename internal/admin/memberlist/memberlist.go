@@ -48,15 +48,6 @@ func (l Lists) ForWebhooks(ctx context.Context) (list []webhooks.Node, err error
 	return list, err
 }
 
-// AreAllOnline reports whether all the nodes of ForWebhooks are known to be online.
-func (l Lists) AreAllOnline(ctx context.Context) bool {
-	list, err := l.ForWebhooks(ctx)
-	if err != nil {
-		return false
-	}
-	return !slices.ContainsFunc(list, func(node webhooks.Node) bool { return !node.Online })
-}
-
 // ForReplicas lists the cluster's members for the replica manager.
 func (l Lists) ForReplicas(ctx context.Context) (list []replica.Node, err error) {
 	all, err := l.Agent.Members(ctx)

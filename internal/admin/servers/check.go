@@ -122,6 +122,20 @@ func (c Cluster) observeServers(ctx context.Context) ([]health.Result, error) {
 	return results, nil
 }
 
+// IsComplete reports whether every member is online, apart from a venue's board that may be off.
+func (c Cluster) IsComplete(ctx context.Context) bool {
+	if !c.Agent.Several() {
+		return true
+	}
+	members, err := c.Agent.Members(ctx)
+	for _, m := range members {
+		if !m.Expected && !c.Agent.Alive(m.ID) && !c.mayBeOff(ctx, m.ID) {
+			return false
+		}
+	}
+	return err == nil
+}
+
 func (c Cluster) observePeer(ctx context.Context, node string) health.Result {
 	switch {
 	case c.Agent.Alive(node):
