@@ -109,6 +109,7 @@ func (p *Player) lookUp(ctx context.Context, it *item) (err error) {
 	if err != nil {
 		return err
 	}
+	silence = skippable(silence, it.video.Duration, it.show != "")
 	it.Choice.Track = withoutSilence(it.Choice.Track, it.video.Duration, silence)
 	it.pauses = silence.Pauses
 	it.Track, err = p.Library.Tracks.Get(ctx, it.video.ID)

@@ -97,7 +97,8 @@ func (s *Setting) filter(stream *catalog.Video, entries []tracks.Entry) *rotatio
 			// A Stop of 0 means the end of the video.
 			length := max(min(cmp.Or(e.Stop, e.Duration), e.Duration)-e.Start, 0)
 			t := rotation.Track{Video: e.Video, Start: e.Start, Stop: e.Stop, Length: length, Artist: rotation.ArtistKey(e.Artist)}
-			allowed = append(allowed, withoutSilence(t, e.Duration, e.Silence))
+			const isInShow = false // a list serves every program, so lookUp corrects the length
+			allowed = append(allowed, withoutSilence(t, e.Duration, skippable(e.Silence, e.Duration, isInShow)))
 		}
 	}
 	return rotation.NewList(allowed)

@@ -3,6 +3,7 @@ package fallback
 import (
 	"cmp"
 	"math"
+	"slices"
 	"time"
 
 	"github.com/bluenviron/mediacommon/v2/pkg/formats/fmp4"
@@ -14,13 +15,29 @@ import (
 	"shoal/internal/media/mpegaudio"
 )
 
+const (
+	// A track of minShowLength counts as a recorded show wherever it is played.
+	minShowLength = 15 * time.Minute
+	// A show keeps each pause up to maxShowPause, which allows for three minutes of silence.
+	maxShowPause = 4 * time.Minute
+)
+
+// skippable returns the silence that may be left out of a video. A show's pauses are deliberate.
+func skippable(silence tracks.Silence, duration time.Duration, isInShow bool) tracks.Silence {
+	if isInShow || duration >= minShowLength {
+		isKept := func(p tracks.Pause) bool { return p.Stop-p.Start <= maxShowPause }
+		silence.Pauses = slices.DeleteFunc(slices.Clone(silence.Pauses), isKept)
+	}
+	return silence
+}
+
 // withoutSilence narrows a track's range to the part that has sound, if there is one, and takes the
 // pauses off its length. The duration is that of the whole video. A t.Stop of 0 means the video's
 // end.
 func withoutSilence(t rotation.Track, duration time.Duration, silence tracks.Silence) rotation.Track {
 	start := max(t.Start, silence.Leading)
 	stop := min(cmp.Or(t.Stop, duration), duration-silence.Trailing)
-	if silence.IsZero() || stop <= start {
+	if stop <= start {
 		return t
 	}
 	t.Start = start

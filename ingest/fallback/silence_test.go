@@ -31,3 +31,21 @@ func TestSpans(t *testing.T) {
 		}
 	}
 }
+
+func TestShowKeepsItsPauses(t *testing.T) {
+	const minute = time.Minute
+	silence := tracks.Silence{Pauses: []tracks.Pause{{Start: minute, Stop: 2 * minute}, {Start: 3 * minute, Stop: 8 * minute}}}
+	for name, tt := range map[string]struct {
+		duration, length time.Duration
+		isInShow         bool
+	}{
+		"music":              {duration: 10 * minute, length: 4 * minute},
+		"in a show":          {duration: 10 * minute, length: 5 * minute, isInShow: true},
+		"long, in any place": {duration: 60 * minute, length: 55 * minute},
+	} {
+		track := withoutSilence(rotation.Track{}, tt.duration, skippable(silence, tt.duration, tt.isInShow))
+		if track.Length != tt.length {
+			t.Errorf("%s: plays for %v, want %v", name, track.Length, tt.length)
+		}
+	}
+}
