@@ -269,6 +269,7 @@ func (n *streams) buildBroadcasts(languageStore *languages.Store) {
 		},
 		// A stream can be claimed without quorum or a working disk.
 		Cluster: n.claims, Provisional: true, Folder: filepath.Join(n.cfg.Data, "cluster"),
+		SpareFolder: filepath.Join(n.cfg.Data, "recordings"),
 		OnUncommittedEnd: func(ctx context.Context, id media.LiveID, session string) {
 			if err := n.offline.BroadcastEnded(ctx, string(id), session); err != nil {
 				n.log.Warn("failed to return stream to rehearsal", "video", id, "error", err)

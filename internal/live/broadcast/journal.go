@@ -9,6 +9,7 @@ import (
 	"path/filepath"
 	"slices"
 	"sync"
+	"sync/atomic"
 
 	"shoal/internal/media"
 	"shoal/internal/sys/ballast"
@@ -33,7 +34,9 @@ type journalEntry struct {
 type journal struct {
 	path string // "" keeps the journal only in memory
 
-	saver diskio.Saver
+	saver     diskio.Saver
+	isUnsaved atomic.Bool // the last save has failed
+	spare     *journal    // may be nil
 
 	mu      sync.Mutex
 	entries []journalEntry
@@ -99,7 +102,9 @@ func (j *journal) update(f func([]journalEntry) []journalEntry) error {
 	if j.path == "" {
 		return nil
 	}
-	if err := j.saver.Save(j.save); err != nil {
+	err := j.saver.Save(j.save)
+	j.updateSpare(err == nil)
+	if err != nil {
 		return fmt.Errorf("write journal of uncommitted broadcasts: %w", err)
 	}
 	return nil

@@ -39,6 +39,7 @@ func (w *watcher) commitAndMerge(ctx context.Context) {
 	default:
 		return // an earlier merge is still running
 	}
+	w.journal.retrySave()
 	timeoutCtx, cancel := context.WithTimeout(ctx, finishRetryTimeout)
 	err := w.commitJournal(timeoutCtx, allStreams)
 	cancel()

@@ -1,6 +1,8 @@
 package broadcast
 
 import (
+	"os"
+	"path/filepath"
 	"testing"
 
 	"shoal/internal/sys/ballast"
@@ -19,4 +21,28 @@ func TestJournalOnFullDisk(t *testing.T) {
 			t.Errorf("after a restart, the journal has %+v: %v", restarted.list(), err)
 		}
 	})
+}
+
+func TestEndSurvivesUnwritableJournal(t *testing.T) {
+	open := []OpenBroadcast{{Session: "x"}}
+	for name, hasOtherDisk := range map[string]bool{"other disk": true, "disk returns": false} {
+		dir, spare := filepath.Join(t.TempDir(), "missing"), ""
+		if hasOtherDisk {
+			spare = t.TempDir()
+		}
+		j := newJournal(dir).withSpare(spare)
+		if j.put(journalEntry{OpenBroadcast: open[0], Opened: true, Over: true}) == nil {
+			t.Fatal("the journal was written")
+		}
+		assert.NoError(t, os.Mkdir(dir, 0o700))
+		if !hasOtherDisk {
+			j.retrySave()
+		}
+		restarted := newJournal(dir).withSpare(spare)
+		assert.NoError(t, restarted.load())
+		assert.NoError(t, restarted.adoptSpare(open))
+		if !restarted.ended("x") {
+			t.Errorf("%s: the broadcast resumes after a restart", name)
+		}
+	}
 }

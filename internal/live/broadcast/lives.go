@@ -63,6 +63,8 @@ type Options struct {
 	// Folder is an existing directory for the journal of uncommitted broadcasts. If it is empty,
 	// the journal is kept in memory.
 	Folder string
+	// SpareFolder, if set, keeps the ends of broadcasts while Folder accepts no writes.
+	SpareFolder string
 	// Queue reports on the register's writes that wait on this node. May be nil.
 	Queue Queue
 	// OnUncommittedEnd is called when the end of a broadcast must wait for quorum. May be nil.
@@ -142,7 +144,7 @@ func New(o Options) *Lives {
 		rolloverCount: f.Counter("shoal_broadcast_rollovers_total",
 			"Recordings that rolled over into a replay while their broadcast continued."),
 		sourceLog:    newSourceLog(),
-		journal:      newJournal(o.Folder),
+		journal:      newJournal(o.Folder).withSpare(o.SpareFolder),
 		commitLock:   make(chan struct{}, 1),
 		mergeLock:    make(chan struct{}, 1),
 		actors:       map[media.LiveID]*actor{},
@@ -359,6 +361,7 @@ func (l *Lives) Close(ctx context.Context) {
 		}
 		l.pruneShadows(ctx, nil) // stop shadowing all streams
 		l.background.Wait()
+		l.journal.retrySave()
 		close(done)
 	}()
 	select {

@@ -21,6 +21,9 @@ func (l *Lives) Recover(ctx context.Context) error {
 	if err := l.journal.load(); err != nil {
 		return err
 	}
+	if err := l.journal.adoptSpare(open); err != nil {
+		l.Log.Warn("failed to read the broadcasts that ended while the disk accepted no writes", "error", err)
+	}
 	c := l.cluster()
 	for i := range open {
 		if err := l.recoverCommitted(ctx, c, &open[i]); err != nil {
