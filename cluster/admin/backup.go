@@ -115,7 +115,7 @@ func (s *Service) remoteRecordings(ctx context.Context, selected map[string]bool
 		for i, id := range offline.Nodes {
 			offline.Nodes[i] = s.Board.NameOf(id)
 		}
-		err = fmt.Errorf("%w; restore the connection, remove a node that is lost for good, or back up without --recordings", offline)
+		err = fmt.Errorf("%w; restore the connection, remove a node that is lost for good, or back up without recordings", offline)
 	}
 	var remotes []backup.Remote
 	for _, e := range exports {

@@ -38,9 +38,9 @@ type Routes struct {
 }
 
 type downloadQuery struct {
-	Recordings bool `json:"recordings" doc:"Include the files of all recordings."`
-	NoMusic    bool `json:"noMusic" doc:"Leave out uploaded audio, unless recordings is set."`
-	Check      bool `json:"check" doc:"Only check that the backup can begin, and respond with 204."`
+	Recordings *bool `json:"recordings" doc:"Include the files of all recordings. True if omitted, unless noMusic is set."`
+	NoMusic    bool  `json:"noMusic" doc:"Leave out uploaded audio too, unless recordings is true."`
+	Check      bool  `json:"check" doc:"Only check that the backup can begin, and respond with 204."`
 }
 
 // Operations implements api.Routes.
@@ -92,10 +92,14 @@ func (r *Routes) download(c *api.Call) error {
 }
 
 func (r *Routes) write(ctx context.Context, w io.Writer, q downloadQuery) error {
-	if q.NoMusic && !q.Recordings && r.WriteState != nil {
+	withRecordings := !q.NoMusic
+	if q.Recordings != nil {
+		withRecordings = *q.Recordings
+	}
+	if q.NoMusic && !withRecordings && r.WriteState != nil {
 		return r.WriteState(ctx, w)
 	}
-	return r.Write(ctx, w, q.Recordings)
+	return r.Write(ctx, w, withRecordings)
 }
 
 // downloadWriter is the io.Writer for a backup download. It sends the headers at the first write,

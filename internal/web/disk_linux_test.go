@@ -71,7 +71,7 @@ func TestDiskFailsDuringStream(t *testing.T) {
 	} else {
 		problems[0].expect(object{"kind": "disk_failed", "name": "", "detail": nil})
 	}
-	if status := s.root.status(http.MethodGet, "/shoal/backup", nil); status != http.StatusOK {
+	if status := s.root.status(http.MethodGet, "/shoal/backup?recordings=false", nil); status != http.StatusOK {
 		t.Errorf("backup without the disk: status %d", status)
 	}
 
