@@ -20,6 +20,8 @@ const (
 	StepCrewAccounts
 	StepRestreamPause
 	StepHiddenVideos
+	StepUnconfirmedVideos
+	StepUnconfirmedEpisodes
 )
 
 // AddStep registers the SQL of a step. It panics if the step is invalid or already registered.

@@ -82,8 +82,8 @@ func writeVerified(ctx context.Context, f *os.File, fill func() error) (summary 
 
 const restoreWarning = `Connect the old recordings disk or bucket before you start the node. What was restricted, deleted
 or revoked after the backup then stays so, and passwords that were replaced do not work.
-Without them, the backup's videos, passwords and stream keys all work again.
-Schedules, sources, restreams and publishing wait until you confirm them under Admin > Accounts > Access.`
+Without them, the backup's passwords and stream keys work again, and its videos are private for now.
+Those videos, schedules, sources, restreams and publishing wait until you confirm them under Admin > Accounts > Access.`
 
 // restore fills an empty data directory from a backup. No node may be running in it.
 func restore(ctx context.Context, c *invocation) (err error) {

@@ -99,7 +99,10 @@ func (c *call) me() (shape.Me, error) {
 		Appliance:          c.api.BoardControl != nil && auth.CanAdminister(c.Caller()),
 	}
 	// After a backup is restored, some of its settings wait for an administrator's confirmation.
-	m.ReviewPending = c.api.grants != nil && len(c.api.grants.Review.Waiting(c.Context())) > 0
+	if c.api.grants != nil {
+		waiting, _ := c.api.grants.Review.Count(c.Context()) // a login works without the notice
+		m.ReviewPending = waiting > 0
+	}
 	m.UpdateCheck = c.api.updateCheck && auth.CanAdminister(c.Caller())
 	m.Stations = c.myStations()
 	m.Sections = c.sectionsInUse()

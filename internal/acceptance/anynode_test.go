@@ -153,7 +153,9 @@ func TestAnyNodeGivesTheSameAnswer(t *testing.T) {
 		restored := node.NeverStarted(t)
 		_, err := restored.Shoal(waitContext(t), "restore", file)
 		assert.NoError(t, err)
-		if status, _, got := download(t, node.Start(t, node.Options{Data: restored.Data}), replay.DownloadURL); !bytes.Equal(got, want) {
+		restored = node.Start(t, node.Options{Data: restored.Data})
+		logInAsRoot(t, restored).confirmGrants()
+		if status, _, got := download(t, restored, replay.DownloadURL); !bytes.Equal(got, want) {
 			t.Errorf("the restored node: status %d with %d of %d bytes", status, len(got), len(want))
 		}
 	})

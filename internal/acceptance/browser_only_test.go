@@ -209,14 +209,17 @@ func TestBrowserOnly(t *testing.T) {
 	turnOnSRTAndFederation(p, first)
 
 	p.Goto(first + "/admin/backup")
-	p.press("#backup-recordings")
+	p.awaitText("#backup-recordings:checked", "")
 	p.press("#backup-form [type=submit]")
 	p.awaitText("#backup-form", "The download has started.")
 	p.checkLayout("backup")
-	backup := browser.Eval[string](p.Page, `fetch("/api/v1/shoal/backup?recordings=true").then((r) => r.blob()).then((blob) =>
+	backup := browser.Eval[string](p.Page, `fetch("/api/v1/shoal/backup").then((r) => r.blob()).then((blob) =>
 		new Promise((done) => Object.assign(new FileReader(), { onload: (e) => done(e.target.result.split(",")[1]) }).readAsDataURL(blob)))`)
 	third, p := v.startUnconfigured("third")
 	restoreOnSetupPage(p, backup)
+	p.Goto(third + "/admin/access")
+	p.press("#review-actions button")
+	p.awaitText("#access-said", "Everything is confirmed.")
 	guest.Goto(strings.Replace(watch, first, third, 1))
 	guest.Wait(restartPatience, `document.querySelector("#name").textContent === "Spring concert" && document.querySelector("video").currentTime > 0`)
 }

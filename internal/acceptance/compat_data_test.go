@@ -70,7 +70,10 @@ func TestCompatBackup(t *testing.T) {
 		restored := node.NeverStarted(t)
 		_, err := restored.Shoal(waitContext(t), "restore", filepath.Join(dir, "backup"))
 		assert.NoError(t, err)
-		startFixture(t, "", restored.Data, manifest.IDs).verify(manifest)
+		f := startFixture(t, "", restored.Data, manifest.IDs)
+		f.checkRefused(f.node.Anonymous(), f.expand("/api/v1/videos/{upload}"))
+		f.confirmGrants("video")
+		f.verify(manifest)
 	})
 }
 

@@ -111,6 +111,7 @@ func TestBoardJoinsRestoredServer(t *testing.T) {
 	assert.NoError(t, err)
 	u.server = u.start(1, node.Options{Data: fresh.Data, Args: []string{"--http", ":8080"}})
 	u.nodes[1] = u.server
+	logInAsRoot(t, u.server).confirmGrants()
 	hall.awaitProblemKind("node_rejected")
 
 	u.board.Join(waitContext(t), u.server, "media")

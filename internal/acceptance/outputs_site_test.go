@@ -246,14 +246,16 @@ func (h *site) listGrants() []listedGrant {
 	return access.Grants
 }
 
-func (s *outputSite) confirmReview() {
+// confirmGrants confirms what waits for the review of a restore, or only some kinds of it.
+func (h *site) confirmGrants(kinds ...string) {
+	h.Helper()
 	var waiting []string
-	for _, g := range s.root.listGrants() {
-		if g.Waiting {
+	for _, g := range h.listGrants() {
+		if g.Waiting && (len(kinds) == 0 || slices.Contains(kinds, g.Kind)) {
 			waiting = append(waiting, g.ID)
 		}
 	}
-	s.root.mustCall(http.MethodPost, "/api/v1/shoal/access/confirm", map[string]any{"ids": waiting}, nil)
+	h.mustCall(http.MethodPost, "/api/v1/shoal/access/confirm", map[string]any{"ids": waiting}, nil)
 }
 
 // admit logs a user in, and invites a relay for that user's probes. The node refuses many of either at once.

@@ -223,5 +223,5 @@ func withdrawAndRestore(site *outputSite) {
 	site.restore(backup)
 	site.each("resume before the review", (*subject).resumeStream)
 	site.each("withdraw during the review", (*subject).withdrawDuringReview)
-	site.confirmReview()
+	site.root.confirmGrants()
 }

@@ -178,7 +178,7 @@ func conflictingChange(s *checkSite) scene {
 
 func unreviewedRestore(s *checkSite) scene {
 	s.must("POST", "/webhooks", fmt.Sprintf(`{"name":"Chat","url":%q,"events":["stream.started"]}`, s.newReceiver(replyOK).URL), nil)
-	backup := s.text("GET", "/backup", "")
+	backup := s.text("GET", stateBackup, "")
 	return scene{breakIt: func() { s.restoreWithoutReview(backup) }, repair: func() { s.confirmReview() }}
 }
 

@@ -127,6 +127,9 @@ func commands(version string) *state.Registry {
 	catalog.RegisterCrewAccounts(reg)
 	catalog.RegisterHiddenVideos(reg)
 	restream.RegisterPause(reg)
+	trim.RegisterRestoredEdits(reg)
+	catalog.RegisterUnconfirmed(reg)
+	aircheck.RegisterUnconfirmed(reg)
 	markEssential(reg)
 	return reg
 }

@@ -170,7 +170,7 @@ func (s *grantSite) restoreAndReview() {
 	isPassive := func(g usedGrant) bool { return !g.kind.ActsByItself }
 	s.ordinary, s.disruptive = slices.DeleteFunc(s.ordinary, isPassive), slices.DeleteFunc(s.disruptive, isPassive)
 	s.awaitList()
-	s.restoreWithoutReview(s.text("GET", "/backup", ""))
+	s.restoreWithoutReview(s.text("GET", stateBackup, ""))
 	for _, all := range [][]usedGrant{s.disruptive, s.ordinary} {
 		waiting := slices.DeleteFunc(slices.Clone(all), func(g usedGrant) bool { return g.hidesWaiting })
 		s.check("before the review", waiting, func(*grants.Kind) grants.Verdict { return grants.Revoked })
@@ -182,7 +182,7 @@ func (s *grantSite) restoreAndReview() {
 func (s *grantSite) revokeAllAndRestore() {
 	s.checkReleasedFingerprints()
 	s.awaitList()
-	backup := s.text("GET", "/backup", "")
+	backup := s.text("GET", stateBackup, "")
 	onRestore := func(k *grants.Kind) grants.Verdict { return k.Restore.Others }
 
 	// The signing keys are last, because they would take the API token with them.

@@ -288,7 +288,7 @@ func TestRestoreKeepsThumbnailWithdrawn(t *testing.T) {
 		room.stopEncoder()
 		eventually.True(t, "the end", func() bool { return s.isLive(room.uuid) != nil })
 	}
-	backup := s.read("/backup")
+	backup := s.read(stateBackup)
 	assert.NoError(t, s.refuseTalk(refused))
 	old.Stop()
 

@@ -22,6 +22,9 @@ import (
 	"shoal/internal/testkit/s3"
 )
 
+// stateBackup is the route of a backup without replays.
+const stateBackup = "/backup?recordings=false"
+
 // startOldMill starts a node, sets it up and stores a backup.
 func startOldMill(t *testing.T, cfg *config.Config) (*apptest.Node, adminClient) {
 	n := apptest.Start(t, cfg)
@@ -207,8 +210,8 @@ func TestDownloadedBackupCanBeRestored(t *testing.T) {
 
 	recordings := filepath.Join(cfg.Data, "recordings")
 	assert.NoError(t, os.Rename(recordings, recordings+".away"))
-	c.wantError("recordings disk", "GET", "/backup?recordings=true", "")
-	c.must("GET", "/backup", "", &download)
+	c.wantError("recordings disk", "GET", "/backup", "")
+	c.must("GET", stateBackup, "", &download)
 
 	f, err := os.OpenFile(filepath.Join(cfg.Data, "cluster", "state.db"), os.O_WRONLY, 0)
 	assert.NoError(t, err)
@@ -218,6 +221,6 @@ func TestDownloadedBackupCanBeRestored(t *testing.T) {
 		_, err = f.Write(bytes.ReplaceAll(raw, []byte("Old Mill"), []byte("Old Milm")))
 	}
 	assert.NoError(t, err)
-	c.wantError("database_damaged", "GET", "/backup?check=true", "")
-	c.wantError("database_damaged", "GET", "/backup", "")
+	c.wantError("database_damaged", "GET", stateBackup+"&check=true", "")
+	c.wantError("database_damaged", "GET", stateBackup, "")
 }

@@ -114,11 +114,8 @@ func (n *services) attachBackups(ctx context.Context) error {
 	n.serve(task("restrictions", n.backups.KeepRestrictions))
 	return n.reportProgress(func() string { return "checking privacy settings" }, func() error {
 		ctx := cluster.WithoutDiskTimeout(ctx)
-		n.backups.CatchUp(ctx)
-		if err := n.review.Begin(ctx); err != nil {
-			n.log.Warn("failed to list the restored grants; new ones also wait for the review", "error", err)
-		}
-		return nil
+		knowsWithdrawals := n.backups.CatchUp(ctx)
+		return n.review.Begin(ctx, knowsWithdrawals)
 	})
 }
 

@@ -42,7 +42,7 @@ func TestRestoreIgnoresCallersLoginInBackup(t *testing.T) {
 				tt.beforeBackup(s, second)
 			}
 			second.must("POST", "/backups", "", nil)
-			backup := second.read("/backup")
+			backup := second.read(stateBackup)
 			old.Stop()
 
 			cfg := apptest.Config(t)

@@ -53,7 +53,7 @@ func TestRestoreErasesNoReplayByDate(t *testing.T) {
 			boot()
 			limitAge(30 * day)
 			var backup []byte
-			logInAsRoot(t, s.node).must("GET", "/backup", "", &backup)
+			logInAsRoot(t, s.node).must("GET", stateBackup, "", &backup)
 			s.node.Stop()
 
 			oldDisk := filepath.Join(s.cfg.Data, "recordings")

@@ -90,7 +90,7 @@ func TestRestoreKeepsContentWithdrawn(t *testing.T) {
 	c.must("POST", playlist+"/videos", fmt.Sprintf(`{"videoId":%q}`, stream), &entry)
 	c.must("PUT", talks, "{"+programOf(`"id":"a","title":"Marked"`, `"id":"b","title":"Named","speakers":"Grace"`, `"id":"c","title":"Cancelled"`)+"}", nil)
 	var backup []byte
-	c.must("GET", "/backup", "", &backup)
+	c.must("GET", stateBackup, "", &backup)
 
 	program := `{"revision":1,` + programOf(`"id":"a","title":"Marked","doNotRecord":true`, `"id":"b","title":"Named"`, `"id":"d","title":"Added","doNotRecord":true`) + "}"
 	cases := []struct {
@@ -161,7 +161,7 @@ func TestJoinKeepsOfflineWithdrawals(t *testing.T) {
 		c.createStream()
 	}
 	var backup []byte
-	c.must("GET", "/backup", "", &backup)
+	c.must("GET", stateBackup, "", &backup)
 	server.stop()
 
 	board.start()
@@ -173,7 +173,8 @@ func TestJoinKeepsOfflineWithdrawals(t *testing.T) {
 	_, err := app.Restore(t.Context(), server.cfg, "test", bytes.NewReader(backup))
 	assert.NoError(t, err)
 	server.start()
-	c.url = server.url("")
+	c = logInAsRoot(t, &apptest.Node{URL: server.url("")})
+	c.confirmReview()
 	c.wantGuestStatus("before the join", "/videos/"+deleted, http.StatusOK)
 	disk := filepath.Join(board.cfg.Data, "recordings")
 	board.cfg.Data = t.TempDir()

@@ -91,7 +91,7 @@ func TestRestoreErasesNoCopy(t *testing.T) {
 	freed, lost := publish("Freed"), publish("Lost")
 	folder.await(c, []string{"Freed", "Lost"}, "Freed published", "Lost published")
 	var backup []byte
-	c.must("GET", "/backup", "", &backup)
+	c.must("GET", stateBackup, "", &backup)
 
 	assert.NoError(t, old.FreeReplay(t.Context(), freed))
 	later := publish("Later")

@@ -164,7 +164,7 @@ func TestRestoreKeepsLaterRestrictions(t *testing.T) {
 	n.Stop()
 	n = apptest.Start(t, cfg)
 	var download []byte
-	logInAsRoot(t, n).must("GET", "/backup", "", &download)
+	logInAsRoot(t, n).must("GET", stateBackup, "", &download)
 	n.Stop()
 	moveDiskToNewCard()
 	_, err := app.Restore(t.Context(), cfg, "test", bytes.NewReader(download))
@@ -192,22 +192,28 @@ func TestRestrictionsFromLateBucket(t *testing.T) {
 		bucket.ServeHTTP(w, r)
 	}))
 	old, c := startOldMill(t, apptest.Config(t, flags...))
-	hidden := c.createStream()
+	hidden, untouched := c.createStream(), c.createStream()
 	var download []byte
-	c.must("GET", "/backup", "", &download)
+	c.must("GET", stateBackup, "", &download)
 	c.hideAndAwaitList(hidden, filepath.Join(server.Folder(), "backups"))
 	old.Stop()
 
 	refusing.Store(true)
-	c = logInAsRoot(t, apptest.Start(t, apptest.Config(t, flags...)))
-	c.restart("PUT", "/backup", string(download))
+	n := apptest.Start(t, apptest.Config(t, flags...))
+	logInAsRoot(t, n).restart("PUT", "/backup", string(download))
+	c = logInAsRoot(t, n)
+	c.wantGuestStatus("without the bucket", "/videos/"+hidden, http.StatusUnauthorized)
+	seen := c.waitingGrants()["video"]
 	refusing.Store(false)
 	eventually.NoError(c, "the restriction", func() error {
-		if got := status(t, c.url+"/api/v1/videos/"+hidden); got != http.StatusUnauthorized {
-			return fmt.Errorf("status %d", got)
+		if waiting := c.waitingGrants()["video"]; len(waiting) != 1 {
+			return fmt.Errorf("the videos %v wait", waiting)
 		}
 		return nil
 	})
+	c.must("POST", "/access/confirm", encodeJSON(t, map[string]any{"ids": seen}), nil)
+	c.wantGuestStatus("restricted in the bucket's list", "/videos/"+hidden, http.StatusUnauthorized)
+	c.wantGuestStatus("untouched", "/videos/"+untouched, http.StatusOK)
 }
 
 func TestPromotionKeepsMissedRestrictions(t *testing.T) {

@@ -28,7 +28,7 @@ func revokeRestoredRestreams(t *testing.T) {
 	}
 	uuid := s.field("uuid", "POST", "/../videos/live", `{"name":"Meeting","channelId":1,"privacy":3}`)
 	s.must("PUT", "/lives/"+uuid+"/restream", `{"targets":[`+strings.Join(targets, ",")+`]}`, nil)
-	s.replaceCard(s.text("GET", "/backup", ""))
+	s.replaceCard(s.text("GET", stateBackup, ""))
 	s.keepPublishing(uuid)
 	s.awaitText("/../videos/"+uuid, `"label":"Published"`)
 

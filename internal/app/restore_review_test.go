@@ -110,7 +110,7 @@ func TestRestoredGrantsWaitForReview(t *testing.T) {
 	if len(copies()) != 1 || len(s.waitingGrants()) > 0 {
 		t.Fatalf("before the restore: copies %v, waiting %v", copies(), s.waitingGrants())
 	}
-	backup := s.text("GET", "/backup", "")
+	backup := s.text("GET", stateBackup, "")
 	s.node.Stop()
 	cameraCount()
 
@@ -179,7 +179,7 @@ func TestRestoredSlotWaitsForReview(t *testing.T) {
 	api := "/lives/" + stream
 	const schedule = `{"timeZone":"UTC","slots":[{"name":%q,"days":[1,2,3,4,5,6,7],"start":"00:00","end":"00:00","playlist":%q}]}`
 	s.must("PUT", api+"/schedule", fmt.Sprintf(schedule, "Removed", playlist), nil)
-	backup := s.text("GET", "/backup", "")
+	backup := s.text("GET", stateBackup, "")
 	const otherSlot = `{"timeZone":"UTC","slots":[{"name":"Other","days":[1],"start":"03:00","end":"04:00","playlist":%q}]}`
 	s.must("PUT", api+"/schedule", fmt.Sprintf(otherSlot, playlist), nil)
 

@@ -81,13 +81,13 @@ func TestRestoreOneBackupTwice(t *testing.T) {
 	t.Parallel()
 	s := startRestoredSite(t)
 	hidden := s.createStream()
-	first := s.text("GET", "/backup", "")
+	first := s.text("GET", stateBackup, "")
 
 	s.replaceCard(first)
 	s.advanceLog()
 	added := s.createStream()
 	key := s.field("streamKey", "GET", "/../videos/live/"+added, "")
-	second := s.text("GET", "/backup", "")
+	second := s.text("GET", stateBackup, "")
 
 	s.replaceCard(first)
 	s.hideAndAwaitList(hidden, filepath.Join(s.disk, ".backups"))
@@ -104,7 +104,7 @@ func TestRestoreIgnoresListOfNewCard(t *testing.T) {
 	t.Parallel()
 	s := startRestoredSite(t)
 	replay := s.recordReplay(s.node)
-	backup := s.text("GET", "/backup", "")
+	backup := s.text("GET", stateBackup, "")
 
 	cfg := s.replaceCard("")
 	s.advanceLog()
@@ -199,7 +199,7 @@ func TestRestoreKeepsRevocations(t *testing.T) {
 	kept["/publishing"] = connect("kept")
 	revoked["/publishing"] = connect("revoked")
 	s.awaitList()
-	backup := s.text("GET", "/backup", "")
+	backup := s.text("GET", stateBackup, "")
 
 	s.recordStream(s.node, ended) // the end of a one-time stream revokes nothing
 	live := "/lives/" + changed

@@ -57,7 +57,7 @@ func TestRestoreKeepsNarrowerSettings(t *testing.T) {
 		save(tt.path, tt.before)
 	}
 	var backup []byte
-	c.must("GET", "/backup", "", &backup)
+	c.must("GET", stateBackup, "", &backup)
 	for _, tt := range cases {
 		save(tt.path, tt.after)
 	}

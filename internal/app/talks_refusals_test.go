@@ -90,7 +90,7 @@ func TestRestoreKeepsRefusals(t *testing.T) {
 	old, c := startOldMill(t, cfg)
 	talks := "/lives/" + c.createStream() + "/talks"
 	var backup []byte
-	c.must("GET", "/backup", "", &backup)
+	c.must("GET", stateBackup, "", &backup)
 	c.must("PUT", talks, "{"+programOf(`"title":"Incident review","doNotRecord":true`)+"}", nil)
 	c.must("PUT", talks, `{"revision":1,"talks":[]}`, nil)
 	lost := apptest.Config(t)
@@ -124,7 +124,7 @@ func TestRestoreKeepsUnclearConsent(t *testing.T) {
 		t.Errorf("a yes has left a doubt: %s", reply)
 	}
 	var backup []byte
-	c.must("GET", "/backup", "", &backup)
+	c.must("GET", stateBackup, "", &backup)
 	importFile("not yet")
 	lost := apptest.Config(t)
 	assert.NoError(t, os.CopyFS(filepath.Join(lost.Data, "recordings"), os.DirFS(filepath.Join(cfg.Data, "recordings"))))

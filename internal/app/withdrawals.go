@@ -12,6 +12,7 @@ func (n *services) withdrawalKinds() withdrawals.Registry {
 	return slices.Concat(
 		[]withdrawals.Kind{n.talks.SuspicionWithdrawals()},
 		withdrawals.OfCatalog(n.queue, n.queue),
+		[]withdrawals.Kind{n.trims.Withdrawals()},
 		withdrawals.OfStreamSettings(n.settings),
 		withdrawals.OfSiteSettings(n.siteConfig),
 		n.podcasts.Withdrawals(),

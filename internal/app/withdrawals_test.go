@@ -36,6 +36,7 @@ var harmlessToUndo = map[string]string{
 	"catalog.live.reserve-key":        "a reservation without its encoder expires again",
 	"catalog.video.hide":              "it changes no audience, and a restore repeats the update that does",
 	"catalog.secret.delete-retired":   "the key was already retired, and expires again",
+	"catalog.unconfirmed.hide":        "the list of a site whose videos wait makes them wait again",
 	"catalog.session.withhold":        "a restore makes the replay of every open broadcast private, and a finished one has its audience",
 	"talks.session.hold":              "likewise",
 	"catalog.audience.mark":           "likewise",
@@ -96,3 +97,6 @@ func (n *Node) RecordingOf(t *testing.T, video string) string {
 	assert.NoError(t, err)
 	return v.Recordings[0].Session
 }
+
+// KeepRestrictions writes the node's lists until ctx ends, which RunWithoutSockets leaves out.
+func (n *Node) KeepRestrictions(ctx context.Context) { n.backups.KeepRestrictions(ctx) }

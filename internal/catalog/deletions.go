@@ -85,3 +85,9 @@ func (cmd dropRecordingV2) Apply(tx *state.Tx) (any, error) {
 	_, err = tx.Exec(`DELETE FROM deleted_video WHERE uuid = ?1 AND uuid IN (SELECT video FROM freed_recording WHERE video = ?1)`, cmd.UUID)
 	return nil, err
 }
+
+// FreeReplayTx is Catalog.DropRecording as a step of a Raft command.
+func FreeReplayTx(tx *state.Tx, video string) error {
+	_, err := dropRecordingV2{dropRecording{UUID: video}}.Apply(tx)
+	return err
+}

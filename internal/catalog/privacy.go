@@ -86,6 +86,9 @@ type updateVideoV2 struct{ updateVideo }
 func (updateVideoV2) Kind() string { return "catalog.video.update/2" }
 
 func (u updateVideoV2) Apply(tx *state.Tx) (any, error) {
+	if err := u.confirmIfChosen(tx); err != nil {
+		return nil, err
+	}
 	v, err := localVideo(tx, u.UUID)
 	if err != nil {
 		return nil, err

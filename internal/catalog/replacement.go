@@ -39,18 +39,24 @@ func AddReplacement(tx *state.Tx, r Replacement) error {
 
 // Replacements returns where a session's media has moved. It is empty for most sessions.
 func (c *Catalog) Replacements(ctx context.Context, session string) ([]Replacement, error) {
-	scan := func(row state.Row) (Replacement, error) {
-		r := Replacement{Session: session}
-		var from, to int64
-		err := row.Scan(&r.Successor, &from, &to)
-		// SQLite's integers are signed, so NoEndSegment is stored as -1 and converts back here.
-		r.From, r.To = uint64(from), uint64(to)
-		return r, err
-	}
 	return state.Get(ctx, state.TableReader(c.reader, "replacement"), func(q state.Querier) ([]Replacement, error) {
-		return state.List(ctx, q, "replacements", scan,
-			`SELECT successor, from_segment, to_segment FROM replacement WHERE session = ?`, session)
+		return state.List(ctx, q, "replacements", scanReplacement, selectReplacements+` WHERE session = ?`, session)
 	})
+}
+
+// AllReplacements returns the Replacements of all sessions in a stable order. Their table must exist.
+func AllReplacements(ctx context.Context, q state.Querier) ([]Replacement, error) {
+	return state.List(ctx, q, "replacements", scanReplacement, selectReplacements+` ORDER BY session, successor`)
+}
+
+const selectReplacements = `SELECT session, successor, from_segment, to_segment FROM replacement`
+
+func scanReplacement(row state.Row) (r Replacement, err error) {
+	var from, to int64
+	err = row.Scan(&r.Session, &r.Successor, &from, &to)
+	// SQLite's integers are signed, so NoEndSegment is stored as -1 and converts back here.
+	r.From, r.To = uint64(from), uint64(to)
+	return r, err
 }
 
 // ReplacedSessions lists the sessions that have Replacements.

@@ -119,6 +119,9 @@ func (u updateVideo) Apply(tx *state.Tx) (any, error) { return u.apply(tx, unrev
 
 func (u updateVideo) apply(tx *state.Tx, review reviewState) (any, error) {
 	ctx := context.Background()
+	if err := u.confirmIfChosen(tx); err != nil {
+		return nil, err
+	}
 	v, err := localVideo(tx, u.UUID)
 	if err != nil {
 		return nil, err

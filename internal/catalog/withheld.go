@@ -70,9 +70,9 @@ func IsWithheld(ctx context.Context, q state.Querier, session string) (bool, err
 	return awaitsReview(ctx, q, session)
 }
 
-// wasWithheld reports whether WithholdReplay was called for a session. Commands of older releases
-// may call it and still give the same result on every node: the table does not exist until all
-// nodes are upgraded, and until then the answer is false.
+// wasWithheld reports whether WithholdReplay was called for a session, or its stream is unconfirmed.
+// Commands of older releases may call it and still give the same result on every node: the tables do
+// not exist until all nodes are upgraded, and until then the answer is false.
 func wasWithheld(ctx context.Context, q state.Querier, session string) (bool, error) {
 	migrated, err := state.HasTable(ctx, q, "withheld_session")
 	if err != nil {
@@ -81,5 +81,12 @@ func wasWithheld(ctx context.Context, q state.Querier, session string) (bool, er
 	if !migrated {
 		return false, nil
 	}
-	return state.Value[bool](ctx, q, "withheld replay", `SELECT ? IN withheld_session`, session)
+	withheld, err := state.Value[bool](ctx, q, "withheld replay", `SELECT ? IN withheld_session`, session)
+	if err != nil {
+		return false, err
+	}
+	if withheld {
+		return true, nil
+	}
+	return isOfUnconfirmedStream(ctx, q, session)
 }

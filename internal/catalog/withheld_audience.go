@@ -70,7 +70,7 @@ func SuspendReplayTx(tx *state.Tx, recording string) error {
 		return IgnoreNotFound(err)
 	}
 	if v.Privacy == Private {
-		return nil
+		return confirmVideo(tx, v.UUID) // an unconfirmed video waits for this review instead
 	}
 	audience, err := IntendedAudience(ctx, tx, recording)
 	if err != nil {

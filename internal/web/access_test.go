@@ -20,7 +20,7 @@ func TestAccessPage(t *testing.T) {
 	t.Parallel()
 	oldData, cfg := t.TempDir(), apptest.Config(t)
 	old := ownSite(t, "--data", oldData)
-	hall := old.root.newStream("Main hall", nil)
+	hall, mistake := old.root.newStream("Main hall", nil), old.root.newStream("Mistake", nil)
 	live := "/shoal/lives/" + hall.uuid
 	old.root.put(live+"/restream", object{"targets": []object{{"url": "rtmp://127.0.0.1/live", "key": "restream-secret"}}})
 	old.root.put(live+"/calendar", object{"timeZone": "UTC", "times": []object{{"repeat": "once", "date": "2099-01-01", "start": "19:00", "end": "21:00"}}})
@@ -52,8 +52,18 @@ func TestAccessPage(t *testing.T) {
 	p.Click("#kind-stream-key summary")
 	p.Wait(waitTimeout, contains("#kind-stream-key", "Main hall"))
 	auditPage(t, p, "access-desk")
+	p.Click("#waiting-video summary")
+	p.Wait(waitTimeout, contains("#waiting-video", "Main hall"))
+	auditPage(t, p, "access-videos")
+	clickAndConfirm(p, `#waiting-video .danger[aria-label*="Mistake"]`)
+	p.Wait(waitTimeout, contains("#access-said", "Mistake")+` && !`+contains("#waiting-video", "Mistake"))
 	p.Click("#review-actions button")
 	p.Wait(waitTimeout, `document.querySelector('#review').hidden`)
+	for video, want := range map[string]int{hall.uuid: http.StatusOK, mistake.uuid: http.StatusUnauthorized} {
+		if got := s.anonymous.status(http.MethodGet, "/videos/"+video, nil); got != want {
+			t.Errorf("a guest gets status %d for %s, want %d", got, video, want)
+		}
+	}
 	list := s.root.get("/shoal/access")
 	for _, secret := range []string{hall.key, link, "restream-secret", "hook-secret", "argon2", "waiting:true"} {
 		if strings.Contains(fmt.Sprint(list.value), secret) {

@@ -15,7 +15,7 @@ import (
 	"shoal/internal/testkit/browser"
 )
 
-// TestMediaMissingAfterRestore restores a default backup, and later returns the old recordings.
+// TestMediaMissingAfterRestore restores a backup without recordings, and later returns the old recordings.
 func TestMediaMissingAfterRestore(t *testing.T) {
 	t.Parallel()
 	oldData, cfg := t.TempDir(), apptest.Config(t)
@@ -29,6 +29,7 @@ func TestMediaMissingAfterRestore(t *testing.T) {
 	assert.NoError(t, err)
 
 	s := ownSite(t, "--data", cfg.Data)
+	s.root.post("/shoal/access/confirm", object{"ids": []string{"video-" + video}})
 	s.anonymous.get("/videos/" + video).expect(object{"mediaMissing": true})
 	p := s.openAs(s.root, browser.Emulation{Width: 360, Height: 740, Phone: true})
 	for _, page := range []struct{ name, path, condition string }{

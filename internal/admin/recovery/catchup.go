@@ -76,11 +76,28 @@ func MarkBehind(dataDir string, p Position) error {
 
 // CatchUp applies the stored restrictions that a restored, promoted or joined state has missed. It must be
 // called before the node serves requests. KeepRestrictions retries and reports any failure.
-func (s *Scheduler) CatchUp(ctx context.Context) {
+//
+// CatchUp reports whether the state now has all withdrawals. It has if a list was found, and none may be missing.
+func (s *Scheduler) CatchUp(ctx context.Context) (knowsWithdrawals bool) {
+	found := noList
 	for _, k := range s.keepers {
 		_ = k.catchUp(ctx)
+		if !k.caughtUp {
+			k.found = unreadableList
+		}
+		found = max(found, k.found)
 	}
+	return found == intactList
 }
+
+// finding is what a location has of the withdrawals that a state has missed. The highest value decides.
+type finding int
+
+const (
+	noList finding = iota
+	intactList
+	unreadableList // damaged, or out of reach
+)
 
 // catchUp applies the location's lists of restrictions that the state has missed, if a marker file
 // says that it may have missed any.
@@ -176,12 +193,23 @@ func (k *keeper) applyList(ctx context.Context, e entry, position Position, hasC
 	err = restrictions.Read(content, func(r restrictions.Restriction) { list = append(list, r) })
 	if err != nil {
 		k.store.log.Error("ignoring damaged restrictions; check who can see your videos", "name", e.name(), "error", err)
-		return nil
-	}
-	if len(list) == 0 || hasCommitted && !list[0].Queued {
+		k.found = unreadableList
 		return nil
 	}
 	target := k.src.State
+	isOfSite, err := target.IsOfSite(ctx, list)
+	if !isOfSite {
+		return err
+	}
+	if !list[0].Unreviewed {
+		k.found = max(k.found, intactList)
+	}
+	if hasCommitted && !list[0].Queued {
+		return nil
+	}
+	if position.Joined {
+		target.Withdrawals = target.Withdrawals.AfterJoin()
+	}
 	// After a promotion or a join, do not let a list block or demote administrators. The list may
 	// come from a stolen node, and a thief must not be able to lock the owner out.
 	target.KeepAdmins = position.Promoted || position.Joined

@@ -46,9 +46,10 @@ type keeper struct {
 	// requests cuts a rest short. The keeper closes each channel after its next update.
 	requests chan chan struct{}
 
-	caughtUp bool   // catchUp has no more lists to apply
-	scanned  uint64 // index of the state that the stored list describes
-	checksum uint64 // of that state's restrictions; 0 if unknown
+	found    finding // by catchUp
+	caughtUp bool    // catchUp has no more lists to apply
+	scanned  uint64  // index of the state that the stored list describes
+	checksum uint64  // of that state's restrictions; 0 if unknown
 	// expectsChange is set while a request waits. Normally update first computes the checksum, to see
 	// whether anything has changed. Now it saves at once, so that the state is not scanned twice.
 	expectsChange bool

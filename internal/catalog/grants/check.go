@@ -8,13 +8,16 @@ import (
 
 var reviewPending = &health.Reason{Code: "review_pending", Warning: true, Page: "/admin/access"}
 
-// Check reports that grants (keys, links and roles) from a restored backup wait for an administrator.
+// Check reports that grants or videos from a restored backup wait for an administrator.
 func (r *Review) Check() health.Check {
 	return health.Check{Name: "review", Reasons: []*health.Reason{reviewPending}, Observe: r.observe}
 }
 
 func (r *Review) observe(ctx context.Context) ([]health.Result, error) {
-	waiting := len(r.Waiting(ctx))
+	waiting, err := r.Count(ctx)
+	if err != nil {
+		return nil, err
+	}
 	results := reviewPending.If(waiting > 0)
 	// Reason.If always returns exactly one result.
 	results[0].Count = waiting

@@ -4,10 +4,12 @@ import (
 	"context"
 	"encoding/json"
 	"errors"
+	"fmt"
 	"slices"
 	"sync/atomic"
 
 	"shoal/cluster/state"
+	"shoal/internal/catalog"
 	"shoal/internal/catalog/siteconfig"
 	"shoal/internal/sys/late"
 )
@@ -73,17 +75,36 @@ func (r *Review) Load(ctx context.Context) error {
 	return err
 }
 
-// Begin limits the review to the grants that exist now. It does nothing except after a restore.
-func (r *Review) Begin(ctx context.Context) error {
-	stored, err := siteconfig.Get[storedReview](ctx, r.registry.Get().SiteConfig, reviewSetting)
+// Begin limits the review to the grants that exist now. Unless the restore knows what was withdrawn since
+// its backup, the videos wait too. Begin does nothing except after a restore.
+func (r *Review) Begin(ctx context.Context, knowsWithdrawals bool) error {
+	registry := r.registry.Get()
+	stored, err := siteconfig.Get[storedReview](ctx, registry.SiteConfig, reviewSetting)
 	if err != nil {
 		return err
 	}
 	if stored == nil || !stored.All {
 		return nil
 	}
+	if !knowsWithdrawals {
+		if err := registry.Catalog.HideUnconfirmed(ctx); err != nil {
+			return fmt.Errorf("hide the restored videos: %w", err)
+		}
+	}
 	// Confirming no IDs replaces All with the IDs of the current grants.
-	return r.Confirm(ctx)
+	if err := r.Confirm(ctx); err != nil {
+		registry.Log.Warn("failed to list the restored grants; new ones also wait for the review", "error", err)
+	}
+	return nil
+}
+
+// Count returns how many grants and videos wait.
+func (r *Review) Count(ctx context.Context) (int, error) {
+	if r == nil || r.last.Load() == nil {
+		return 0, nil
+	}
+	videos, err := state.Get(ctx, r.registry.Get().Reader, func(q state.Querier) (int, error) { return catalog.CountUnconfirmed(ctx, q) })
+	return videos + len(r.Waiting(ctx)), err
 }
 
 // Waiting returns the grants that the review holds back, and that would otherwise act now. It is

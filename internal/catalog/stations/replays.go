@@ -90,12 +90,17 @@ func (s *Store) Replays(ctx context.Context) (map[string]Replay, error) {
 		if err != nil {
 			return nil, err
 		}
+		unconfirmedSQL, err := catalog.UnconfirmedQuery(ctx, q)
+		if err != nil {
+			return nil, err
+		}
 		// The table replay (r) joins three kinds of replays: those of whole sessions, those of a
 		// show's dropouts, and those that were cut on the timeline (edited). r.show is the show's
 		// name, an empty string for music between shows, or NULL if neither is known. Dropouts count
 		// as music between shows, and so does edited music. The selected columns are in the order of
 		// replayRow's fields.
 		return state.List(ctx, q, "replays of stations", scan, `WITH `+dropoutsSQL+`, `+editedSQL+`,
+			unconfirmed AS (`+unconfirmedSQL+`),
 			replay (video_id, stream_id, dropout_of, show) AS (
 				SELECT v.id, s.video_id, '', e.name
 					FROM session s CROSS JOIN video v ON v.uuid = s.replay LEFT JOIN episode e ON e.session_id = s.id
@@ -104,7 +109,8 @@ func (s *Store) Replays(ctx context.Context) (map[string]Replay, error) {
 				UNION ALL SELECT video_id, stream_id, '', iif(is_music, '', NULL) FROM edited)
 			SELECT v.uuid, stream.uuid, (SELECT COALESCE(MIN(session), '') FROM recording WHERE video_id = v.id),
 				COALESCE(part.begins_in, r.dropout_of), (SELECT COALESCE(SUM(duration), 0) FROM recording WHERE video_id = v.id),
-				COALESCE(part.overhang, 0), v.privacy = ?, NOT `+defaultNameSQL+`, COALESCE(NOT part.is_music, FALSE),
+				COALESCE(part.overhang, 0), v.privacy = ? AND v.id NOT IN (SELECT video_id FROM unconfirmed),
+				NOT `+defaultNameSQL+`, COALESCE(NOT part.is_music, FALSE),
 				COALESCE(r.show <> '', FALSE), r.show IS ''
 			FROM replay r
 			CROSS JOIN video v ON v.id = r.video_id

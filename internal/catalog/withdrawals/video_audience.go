@@ -35,7 +35,7 @@ func (c enforceAudience) Apply(tx *state.Tx) (any, error) { return c.Audience.En
 // non-public replay, or are trimmed. Its columns are in the order in which listVideos scans them.
 // The column "replay" is the privacy of a stream's next replay: 0 if the video is no stream, and
 // Private if it saves none. The filter does not use the joined recording r, so that SQLite reads it
-// only for the selected videos.
+// only for the selected videos. An unconfirmed video has the audience that it waits for.
 //
 // The other two queries list deleted videos and recordings as Private, except those that were
 // deleted only to free space (freed_recording). The change log (news) adds the public videos that
@@ -43,11 +43,12 @@ func (c enforceAudience) Apply(tx *state.Tx) (any, error) { return c.Audience.En
 const (
 	videosQuery = `SELECT v.uuid, coalesce(r.session, ''), v.privacy, NOT v.download,
 			CASE v.privacy WHEN 5 THEN
-				(SELECT json_group_array(hash ORDER BY position) FROM video_password WHERE video_id = v.id) END,
+				coalesce(v.passwords, (SELECT json_group_array(hash ORDER BY position) FROM video_password WHERE video_id = v.id)) END,
 			CASE WHEN l.video_id IS NULL THEN 0
 				WHEN l.save_replay THEN coalesce(nullif(l.replay_privacy, 0), v.privacy) ELSE 3 END AS replay,
 			coalesce(t.start_at, 0), coalesce(t.end_at, 0)
-		FROM video v
+		FROM (SELECT id, video.uuid, download, coalesce(u.privacy, video.privacy) AS privacy, u.passwords
+			FROM video LEFT JOIN unconfirmed u ON u.video_id = id) v
 		LEFT JOIN live l ON l.video_id = v.id
 		LEFT JOIN recording r ON r.video_id = v.id
 		LEFT JOIN trim t ON t.session = r.session
@@ -89,7 +90,11 @@ func (c catalogKinds) deletedRecordings() Kind {
 }
 
 func listVideos(ctx context.Context, q state.Querier, visit func(Limit) error) error {
-	err := state.Each(ctx, q, "audiences", func(row state.Row) error {
+	unconfirmed, err := catalog.UnconfirmedQuery(ctx, q)
+	if err != nil {
+		return err
+	}
+	err = state.Each(ctx, q, "audiences", func(row state.Row) error {
 		var l Limit
 		var passwords []byte
 		err := row.Scan(&l.UUID, &l.Session, &l.Privacy, &l.NoDownload, &passwords, &l.ReplayPrivacy, &l.TrimStart, &l.TrimEnd)
@@ -100,7 +105,7 @@ func listVideos(ctx context.Context, q state.Querier, visit func(Limit) error) e
 			return err
 		}
 		return visit(l)
-	}, videosQuery)
+	}, `WITH unconfirmed AS (`+unconfirmed+`) `+videosQuery)
 	if err != nil {
 		return err
 	}
@@ -155,6 +160,9 @@ func (c catalogKinds) restrictVideo(ctx context.Context, own, limit Limit) error
 	if limit.trimsMoreThan(own) {
 		allowed.Privacy = catalog.Private
 	}
+	if err := c.withdrawUnconfirmed(ctx, own, allowed); err != nil {
+		return err
+	}
 	if !current.Exceeds(allowed) {
 		return nil
 	}
@@ -165,8 +173,26 @@ func (c catalogKinds) restrictVideo(ctx context.Context, own, limit Limit) error
 	return err
 }
 
-// hideVideo makes a video and its next replay private. restrictVideo uses it in place of
-// enforceAudience in the middle of an upgrade, while some node does not know that command yet.
+// withdrawUnconfirmed keeps a video private for good if the review of a restore would give it more
+// viewers than a list allows that has turned up since.
+func (c catalogKinds) withdrawUnconfirmed(ctx context.Context, own Limit, allowed catalog.Audience) error {
+	v, err := state.Get(ctx, c.reader, func(q state.Querier) (*catalog.UnconfirmedVideo, error) {
+		return catalog.ReadUnconfirmed(ctx, q, allowed.Video)
+	})
+	if v == nil {
+		return err
+	}
+	limit := catalog.Viewers{Privacy: allowed.Privacy, Passwords: allowed.Passwords}
+	// A stream's next replay may inherit its privacy, and then looks private until the review.
+	limitsReplay := cmp.Or(own.ReplayPrivacy, catalog.Public).MorePublicThan(allowed.ReplayPrivacy)
+	if !v.Exceeds(limit) && !limitsReplay {
+		return nil
+	}
+	return c.hideVideo(ctx, v.UUID)
+}
+
+// hideVideo makes a video and its next replay private. It also takes the place of enforceAudience in
+// the middle of an upgrade, while some node does not know that command yet.
 func (c catalogKinds) hideVideo(ctx context.Context, uuid string) error {
 	v, err := c.catalog.UpdateVideo(ctx, uuid, catalog.VideoChange{Privacy: new(catalog.Private)})
 	if err == nil && v.ReplayMorePublic() {

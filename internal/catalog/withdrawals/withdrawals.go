@@ -13,6 +13,7 @@ import (
 	"fmt"
 	"io"
 	"log/slog"
+	"slices"
 
 	"shoal/cluster/state"
 	"shoal/internal/catalog"
@@ -43,6 +44,8 @@ type Info struct {
 	// Table is the newest table that the kind reads. The kind is empty while that table is missing,
 	// as during an upgrade from an early release.
 	Table string
+	// NotAfterJoin leaves the kind out when a node applies its lists to the cluster that it has joined.
+	NotAfterJoin bool
 }
 
 // About implements Kind.
@@ -53,6 +56,11 @@ type Lines map[string][]json.RawMessage
 
 // Registry holds all kinds, in the order in which they are applied.
 type Registry []Kind
+
+// AfterJoin returns the kinds that a node applies to the cluster that it has joined.
+func (r Registry) AfterJoin() Registry {
+	return slices.DeleteFunc(slices.Clone(r), func(k Kind) bool { return k.About().NotAfterJoin })
+}
 
 // Write writes one JSON object per line. The state keeps no trace of most withdrawals, so Write finds
 // them by comparing it with the previous lines.

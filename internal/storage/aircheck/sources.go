@@ -58,6 +58,21 @@ func Register(reg *state.Registry) {
 	reg.AddSince(state.CommandSet070, linkExcerpt{})
 }
 
+// RegisterUnconfirmed keeps an unconfirmed episode private when its source is withdrawn. The triggers in
+// tables skip it, because it is private already.
+func RegisterUnconfirmed(reg *state.Registry) {
+	reg.AddStep(state.StepUnconfirmedEpisodes, `
+CREATE TRIGGER unconfirmed_source_deleted AFTER DELETE ON recording
+WHEN OLD.session NOT IN (SELECT session FROM freed_recording) AND OLD.session NOT IN (SELECT session FROM replacement) BEGIN
+	DELETE FROM unconfirmed_video WHERE video_id IN (SELECT video_id FROM excerpt_source WHERE session = OLD.session);
+END;
+CREATE TRIGGER unconfirmed_source_trimmed AFTER INSERT ON trim BEGIN
+	DELETE FROM unconfirmed_video WHERE video_id IN (
+		SELECT video_id FROM excerpt_source WHERE session = NEW.session
+			AND (NEW.section ->> '$.from.number' > from_segment OR NEW.section ->> '$.to.number' < to_segment));
+END;`)
+}
+
 // linkExcerpt is the Raft command that fills excerpt_source.
 type linkExcerpt struct {
 	Video   string          `json:"video"`

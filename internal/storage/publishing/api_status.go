@@ -78,7 +78,7 @@ func (q *Queue) getStatus(c *api.Call, query *statusQuery, _ *api.None) (Status,
 		for _, it := range slices.Backward(items) {
 			next := it.nextStep()
 			a := d.activityOf(it.uuid, activities)
-			if next.publishes() && q.awaitsReview(c.Context(), d) {
+			if next.publishes() && (it.source.unconfirmed || q.awaitsReview(c.Context(), d)) {
 				a = activity{Reason: grants.WaitReason}
 			}
 			if next != stepForget { // omit a record that is about to be deleted

@@ -40,6 +40,9 @@ type source struct {
 	marked    bool            // see catalog.Video.MayContainRefusedTalk
 	excerpt   excerpt
 	event     event
+
+	// unconfirmed means that a restore has hidden the video. Its copy is neither withdrawn nor published.
+	unconfirmed bool
 }
 
 // exists reports whether the catalog has the video.

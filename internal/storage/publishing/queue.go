@@ -230,7 +230,7 @@ func (q *Queue) destinationTasks(ctx context.Context, d *destination) (tasks []t
 	}
 	for _, it := range items {
 		next := it.nextWork()
-		isAllowed := mayPublish || !next.publishes()
+		isAllowed := mayPublish && !it.source.unconfirmed || !next.publishes()
 		if next != stepNone && isAllowed {
 			tasks = append(tasks, task{to: d, subject: it.uuid, step: next, title: it.title()})
 		}

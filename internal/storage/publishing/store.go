@@ -139,6 +139,7 @@ func (s *Store) destination(ctx context.Context, id string) (*destination, error
 //  12. The duration of its recordings.
 //  13. Whether it is marked as partial.
 //  14. Whether it may contain a refused talk.
+//  15. Whether it is unconfirmed. Its privacy is then the one that it waits for.
 const itemsQuery = `
 automatic (channel) AS (
 	SELECT c.id FROM publishing_destination d, json_each(d.value, '$.automatic') j
@@ -149,7 +150,7 @@ automatic (channel) AS (
 	SELECT uuid FROM video v WHERE channel_id IN automatic AND privacy = 1 AND NOT is_live AND ?2 IN ('', uuid)
 		AND EXISTS (SELECT 1 FROM recording WHERE video_id = v.id)
 )
-SELECT l.uuid, coalesce(c.value, '{}'), coalesce(v.name, ''), coalesce(v.privacy, 0), coalesce(v.channel_id IN automatic, 0),
+SELECT l.uuid, coalesce(c.value, '{}'), coalesce(v.name, ''), coalesce(u.privacy, v.privacy, 0), coalesce(v.channel_id IN automatic, 0),
 	v.id IS NULL AND (l.uuid IN deleted_video OR ` + isRestoredRecordingDeleted + `),
 	coalesce((SELECT other.uuid FROM recording r CROSS JOIN video other ON other.id = r.video_id
 		WHERE r.session = ` + copiedSession + ` AND other.uuid <> l.uuid), ''),
@@ -166,10 +167,12 @@ SELECT l.uuid, coalesce(c.value, '{}'), coalesce(v.name, ''), coalesce(v.privacy
 		FROM channel WHERE id = v.channel_id AND v.id IN talk_videos), '{}'),
 	(SELECT coalesce(sum(duration), 0) FROM recording WHERE video_id = v.id),
 	coalesce(v.id IN partial_videos, 0),
-	coalesce(v.id IN marked_videos, 0)
+	coalesce(v.id IN marked_videos, 0),
+	u.video_id IS NOT NULL
 FROM listed l
 LEFT JOIN publishing_copy c ON c.destination = ?1 AND c.video = l.uuid
 LEFT JOIN video v ON v.uuid = l.uuid AND NOT v.is_live
+LEFT JOIN unconfirmed u ON u.video_id = v.id
 ORDER BY coalesce(nullif(v.original, 0), v.published), v.id, l.uuid`
 
 // copiedSession is the recording that copy c shows. If the record does not say, and its video has
@@ -196,7 +199,7 @@ func readItems(ctx context.Context, q state.Querier, d *destination, video strin
 		var value, shown, talk []byte
 		var details string
 		err := row.Scan(&it.uuid, &value, &local.name, &local.privacy, &local.automatic, &local.deleted, &local.movedTo,
-			&local.mediaText, &shown, &details, &talk, &local.length, &local.partial, &local.marked)
+			&local.mediaText, &shown, &details, &talk, &local.length, &local.partial, &local.marked, &local.unconfirmed)
 		if err != nil {
 			return nil, err
 		}
@@ -219,11 +222,12 @@ func readItems(ctx context.Context, q state.Querier, d *destination, video strin
 	talks, talksErr := videosIn(ctx, q, "talk_replay")
 	partials, partialsErr := videosIn(ctx, q, partial.Table)
 	marked, markedErr := catalog.MarkedVideos(ctx, q)
-	if err := cmp.Or(deletionsErr, talksErr, partialsErr, markedErr); err != nil {
+	unconfirmed, unconfirmedErr := catalog.UnconfirmedQuery(ctx, q)
+	if err := cmp.Or(deletionsErr, talksErr, partialsErr, markedErr, unconfirmedErr); err != nil {
 		return nil, err
 	}
 	query := `WITH ` + deletions + `, talk_videos AS (` + talks + `), partial_videos AS (` + partials + `),
-		marked_videos AS (` + marked + `),` + itemsQuery
+		marked_videos AS (` + marked + `), unconfirmed AS (` + unconfirmed + `),` + itemsQuery
 	return state.List(ctx, q, "copies", scan, query, d.ID, video)
 }
 

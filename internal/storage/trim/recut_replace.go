@@ -192,39 +192,43 @@ func (a *recutting) repeatLanguageDeletions(source recutSource, successor string
 	return nil
 }
 
-// join deletes the videos that a target replaces, and gives it what has referred to them.
+// join deletes the videos that a target replaces.
 func (a *recutting) join(t *recutTarget) error {
 	for _, i := range a.remaining(t.Joins) {
-		from := a.videos[i]
-		into, err := catalog.VideoOfRecordingTx(a.tx, t.Media.Trim.Session)
-		if err != nil {
-			return err
-		}
-		if err := comments.MoveTx(a.tx, from.UUID, into.UUID); err != nil {
-			return err
-		}
-		// Move the short links. One that works at any privacy keeps that right only if both videos have
-		// the same privacy. Otherwise it could open a video that its holders were not given.
-		err = a.execIfTable("short_link", `UPDATE short_link SET video_id = ?, any_privacy = any_privacy AND ? WHERE video_id = ?`,
-			into.ID, from.Privacy == into.Privacy, from.ID)
-		if err != nil {
-			return err
-		}
-		// Move the entries of playlists that lack the target. Their start and stop times no longer
-		// apply. A playlist reveals its videos' links, so an unlisted target takes only the entries
-		// of an unlisted video.
-		mayBeListed := into.Privacy != catalog.Unlisted || from.Privacy == catalog.Unlisted
-		err = a.execIfTable("playlist_video", `UPDATE playlist_video SET video = ?1, start = NULL, stop = NULL
-			WHERE video = ?2 AND playlist NOT IN (SELECT playlist FROM playlist_video WHERE video = ?1) AND ?3`,
-			into.ID, from.ID, mayBeListed)
-		if err != nil {
-			return err
-		}
-		if err := catalog.JoinReplayTx(a.tx, from, &into); err != nil {
+		if err := a.joinVideo(a.videos[i], t.Media.Trim.Session); err != nil {
 			return err
 		}
 	}
 	return nil
+}
+
+// joinVideo deletes a video, and gives what has referred to it to the video of the recording session.
+func (a *recutting) joinVideo(from *catalog.Video, session string) error {
+	into, err := catalog.VideoOfRecordingTx(a.tx, session)
+	if err != nil {
+		return err
+	}
+	if err := comments.MoveTx(a.tx, from.UUID, into.UUID); err != nil {
+		return err
+	}
+	// Move the short links. One that works at any privacy keeps that right only if both videos have
+	// the same privacy. Otherwise it could open a video that its holders were not given.
+	err = a.execIfTable("short_link", `UPDATE short_link SET video_id = ?, any_privacy = any_privacy AND ? WHERE video_id = ?`,
+		into.ID, from.Privacy == into.Privacy, from.ID)
+	if err != nil {
+		return err
+	}
+	// Move the entries of playlists that lack the target. Their start and stop times no longer
+	// apply. A playlist reveals its videos' links, so an unlisted target takes only the entries
+	// of an unlisted video.
+	mayBeListed := into.Privacy != catalog.Unlisted || from.Privacy == catalog.Unlisted
+	err = a.execIfTable("playlist_video", `UPDATE playlist_video SET video = ?1, start = NULL, stop = NULL
+		WHERE video = ?2 AND playlist NOT IN (SELECT playlist FROM playlist_video WHERE video = ?1) AND ?3`,
+		into.ID, from.ID, mayBeListed)
+	if err != nil {
+		return err
+	}
+	return catalog.JoinReplayTx(a.tx, from, &into)
 }
 
 func (a *recutting) execIfTable(table, statement string, args ...any) error {

@@ -12,15 +12,9 @@ import (
 // Apply repeats a list's withdrawals and revocations. It never widens an audience and deletes no
 // media. It continues after an error, and can be repeated.
 func (t Target) Apply(ctx context.Context, list []Restriction) error {
-	key, err := state.Get(ctx, t.Reader, func(q state.Querier) (grants.SiteKey, error) { return grants.ReadSiteKey(ctx, q) })
-	if err != nil {
+	isOwn, err := t.IsOfSite(ctx, list)
+	if !isOwn {
 		return err
-	}
-	if len(list) == 0 || list[0].Fingerprint != key.Fingerprint() {
-		// The first line names the list's site. Ignore a list that another site has left on this
-		// disk. That site may have recovered this site's recordings as private videos, and its list
-		// would then restrict them here.
-		return nil
 	}
 	content := withdrawals.Lines{}
 	revoked := map[string]bool{}
@@ -34,4 +28,11 @@ func (t Target) Apply(ctx context.Context, list []Restriction) error {
 	err = t.Withdrawals.Apply(ctx, t.Reader, content, t.Log)
 	_, revokeErr := t.Grants.Run(ctx, grants.Event{Type: grants.Restore, Revoked: revoked, KeepAdmins: t.KeepAdmins})
 	return errors.Join(err, revokeErr)
+}
+
+// IsOfSite reports whether a list belongs to the state's site. Another site that has used the disk may have
+// recovered this site's recordings as private videos, and its list would then restrict them here.
+func (t Target) IsOfSite(ctx context.Context, list []Restriction) (bool, error) {
+	key, err := state.Get(ctx, t.Reader, func(q state.Querier) (grants.SiteKey, error) { return grants.ReadSiteKey(ctx, q) })
+	return err == nil && len(list) > 0 && list[0].Fingerprint == key.Fingerprint(), err
 }

@@ -9,6 +9,7 @@ import (
 	"io"
 
 	"shoal/cluster/state"
+	"shoal/internal/catalog"
 	"shoal/internal/catalog/grants"
 	"shoal/internal/catalog/withdrawals"
 )
@@ -53,7 +54,12 @@ func (t Target) writeLines(ctx context.Context, w io.Writer, previousContent wit
 		if err != nil {
 			return err
 		}
-		if err := out.Encode(Restriction{Kind: Site, Fingerprint: key.Fingerprint(), Queued: queued}); err != nil {
+		unconfirmed, err := catalog.CountUnconfirmed(ctx, q)
+		if err != nil {
+			return err
+		}
+		site := Restriction{Kind: Site, Fingerprint: key.Fingerprint(), Queued: queued, Unreviewed: unconfirmed > 0}
+		if err := out.Encode(site); err != nil {
 			return err
 		}
 		if err := t.Withdrawals.Write(ctx, w, q, previousContent); err != nil {

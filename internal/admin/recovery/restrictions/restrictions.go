@@ -54,6 +54,9 @@ type Restriction struct {
 	Fingerprint string `json:"fingerprint,omitempty"` // of a site or a grant
 	// Queued is set for a Site if the list includes changes that its node accepted without quorum.
 	Queued bool `json:"queued,omitempty"`
+	// Unreviewed is set for a Site that was restored without a list, and whose videos still wait. Its list
+	// says nothing about what was withdrawn before that restore.
+	Unreviewed bool `json:"unreviewed,omitempty"`
 
 	line json.RawMessage
 }

@@ -36,7 +36,7 @@ func (r Routes) Operations() []api.Operation {
 		}, r.revoke),
 		api.Handle(api.Operation{
 			ID: "confirmGrants", Method: http.MethodPost, Path: "/access/confirm", Access: api.Admin,
-			Summary: "Start grants that have been waiting since a backup was restored.",
+			Summary: "Start the grants, and publish the videos, that have been waiting since a backup was restored.",
 		}, r.confirm),
 	}
 }
@@ -65,6 +65,11 @@ func (r Routes) list(c *api.Call, _, _ *api.None) (reply grantList, err error) {
 		return reply, err
 	}
 	reply.Grants, err = describe(c.Context(), r.Registry, all)
+	if err != nil {
+		return reply, err
+	}
+	videos, err := r.listVideos(c.Context())
+	reply.Grants = append(reply.Grants, videos...)
 	return reply, err
 }
 
@@ -72,6 +77,13 @@ func (r Routes) revoke(c *api.Call, _, _ *api.None) (none api.None, err error) {
 	ctx, cancel := context.WithTimeout(context.WithoutCancel(c.Context()), revokeTimeout)
 	defer cancel()
 	id := c.Request.PathValue("id")
+	if video, ok := strings.CutPrefix(id, videoIDPrefix); ok {
+		name, err := r.keepPrivate(ctx, video)
+		if err == nil {
+			c.Audit(videoKind, name)
+		}
+		return none, api.ConvertNotFound(err, "The video has been deleted.")
+	}
 	all, err := r.Registry.List(ctx)
 	if err != nil {
 		return none, err
@@ -106,5 +118,9 @@ type confirmation struct {
 }
 
 func (r Routes) confirm(c *api.Call, _ *api.None, in *confirmation) (api.None, error) {
+	// The videos come first, so that a confirmed schedule or restream finds them as they were.
+	if err := r.Registry.Catalog.ConfirmVideos(c.Context(), videosAmong(in.IDs)); err != nil {
+		return api.None{}, err
+	}
 	return api.None{}, r.Registry.Review.Confirm(c.Context(), in.IDs...)
 }

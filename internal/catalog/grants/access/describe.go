@@ -11,7 +11,7 @@ import (
 // Grant is a grants.Grant without its secrets.
 type Grant struct {
 	ID      string `json:"id" doc:"It changes when the grant is replaced."`
-	Kind    string `json:"kind" doc:"Such as stream key, restream, webhook or administrator."`
+	Kind    string `json:"kind" doc:"Such as stream key, restream, webhook or administrator. A video is listed while it waits."`
 	Label   string `json:"label" doc:"A name or a host; may be empty."`
 	Title   string `json:"title" doc:"The name of its stream, video or channel; empty for the whole instance."`
 	Video   string `json:"video" doc:"The UUID of its stream or video; may be empty."`

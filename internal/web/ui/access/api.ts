@@ -14,9 +14,14 @@ export function revokeGrant({ id }: Grant): Promise<void> {
   return call("DELETE", path`/api/v1/shoal/access/${id}`);
 }
 
-export function confirmGrants(grants: Grant[]): Promise<void> {
-  const json: Body<"confirmGrants"> = { ids: grants.map(({ id }) => id) };
-  return call("POST", "/api/v1/shoal/access/confirm", { json });
+/** Keeps a request small on a site with many videos. */
+const confirmBatchSize = 1000;
+
+export async function confirmGrants(grants: Grant[]): Promise<void> {
+  for (let start = 0; start < grants.length; start += confirmBatchSize) {
+    const json: Body<"confirmGrants"> = { ids: grants.slice(start, start + confirmBatchSize).map(({ id }) => id) };
+    await call("POST", "/api/v1/shoal/access/confirm", { json });
+  }
 }
 
 export function blockAndReport(user: number): Promise<Outcome> {

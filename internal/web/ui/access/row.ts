@@ -21,6 +21,7 @@ const effects: Record<string, Key> = {
   "schedule URL": "grants.effect.turnOff",
   "source audio": "grants.effect.turnOff",
   "search index": "grants.effect.turnOff",
+  video: "grants.effect.keepPrivate",
   "video password": "grants.effect.private",
   "publishing account": "grants.effect.disconnect",
   user: "grants.effect.block",
@@ -51,7 +52,8 @@ export function grantRow(grant: Grant, showKind: boolean, actions: (said: HTMLEl
     {},
     (showKind || !name) && words("p", kindKey(grant.kind), {}, name ? "quiet-text" : "row-name"),
     !!name && el("p", { class: "row-name" }, name),
-    words("p", grant.author ? "grants.author" : "grants.author.unknown", { name: grant.author }, "hint"),
+    grant.kind !== "video" &&
+      words("p", grant.author ? "grants.author" : "grants.author.unknown", { name: grant.author }, "hint"),
     said,
   );
   return el(

@@ -49,23 +49,25 @@ function actionsOf(grant: Grant, said: HTMLElement): HTMLElement[] {
   return [link];
 }
 
-function waitingRow(grant: Grant): HTMLElement {
-  return grantRow(grant, true, (said) => {
-    const confirm = button("grants.confirm", "slim", said, async () => {
-      await confirmGrants([grant]);
-      await finish("grants.confirmed.named", grant);
-    });
-    label(confirm, "grants.confirm.label", { name: describe(grant) });
-    return [confirm, revoke(grant, said)];
+function reviewActionsOf(grant: Grant, said: HTMLElement): HTMLElement[] {
+  const confirm = button("grants.confirm", "slim", said, async () => {
+    await confirmGrants([grant]);
+    await finish("grants.confirmed.named", grant);
   });
+  label(confirm, "grants.confirm.label", { name: describe(grant) });
+  return [confirm, revoke(grant, said)];
 }
 
 function showReview(waiting: Grant[]): void {
   find("#review").hidden = waiting.length === 0;
-  find("#waiting").replaceChildren(...waiting.map(waitingRow));
+  const videos = waiting.filter((grant) => grant.kind === "video");
+  const others = waiting.filter((grant) => grant.kind !== "video");
+  find("#waiting").replaceChildren(...others.map((grant) => grantRow(grant, true, (said) => reviewActionsOf(grant, said))));
+  const videoGroups = videos.length > 0 ? [group("waiting", "video", videos, "grants.review.videos")] : [];
+  find("#waiting-videos").replaceChildren(...videoGroups);
   const said = outcome();
   const confirmAll = button("grants.confirm.all", "strong", said, async () => {
-    await confirmGrants(waiting);
+    await confirmGrants([...videos, ...others]); // a schedule may need the videos
     await finish("grants.confirmed.all");
   });
   find("#review-actions").replaceChildren(confirmAll, said);
@@ -80,7 +82,8 @@ function group(prefix: string, kind: string, grants: Grant[], advice?: Key): HTM
   say(state, "summary.total", { n: number(grants.length) });
   const fill = () => {
     if (!details.open || rows.hasChildNodes()) return;
-    rows.append(...grants.map((grant) => grantRow(grant, false, (said) => actionsOf(grant, said))));
+    const actions = kind === "video" ? reviewActionsOf : actionsOf;
+    rows.append(...grants.map((grant) => grantRow(grant, false, (said) => actions(grant, said))));
   };
   details.addEventListener("toggle", fill);
   fill();
