@@ -62,7 +62,9 @@ function showReview(waiting: Grant[]): void {
   find("#review").hidden = waiting.length === 0;
   const videos = waiting.filter((grant) => grant.kind === "video");
   const others = waiting.filter((grant) => grant.kind !== "video");
-  find("#waiting").replaceChildren(...others.map((grant) => grantRow(grant, true, (said) => reviewActionsOf(grant, said))));
+  find("#waiting").replaceChildren(
+    ...others.map((grant) => grantRow(grant, true, (said) => reviewActionsOf(grant, said))),
+  );
   const videoGroups = videos.length > 0 ? [group("waiting", "video", videos, "grants.review.videos")] : [];
   find("#waiting-videos").replaceChildren(...videoGroups);
   const said = outcome();
