@@ -321,12 +321,11 @@ func (p *Page) click(selector string) {
 	}
 }
 
-// isStaleNode reports whether an element's ID expired between finding and locating it, so that no
-// click was sent. Chromium renumbers all nodes when a document has loaded, and pages redraw lists.
+// isStaleNode reports whether an element changed between finding and locating it, so that no click was
+// sent. Chromium renumbers all nodes when a document has loaded, and pages redraw lists and hide buttons.
 func isStaleNode(err error) bool {
-	return err != nil && slices.ContainsFunc([]string{"node with given id", "detached from document"}, func(text string) bool {
-		return strings.Contains(err.Error(), text)
-	})
+	texts := []string{"node with given id", "detached from document", "does not have a layout object"}
+	return err != nil && slices.ContainsFunc(texts, func(text string) bool { return strings.Contains(err.Error(), text) })
 }
 
 // Screenshot returns the visible part of the page as a PNG.
