@@ -214,8 +214,8 @@ func (r *endedRoom) download(link string) []byte {
 }
 
 func (r *endedRoom) downloadAll() {
-	r.owner.put("/videos/"+r.closing, object{"privacy": private})
-	r.page.Wait(waitTimeout, contains("#talk-replays li:last-child", "Private"))
+	r.owner.put("/videos/"+r.closing, object{"privacy": internal}) // a private one would be marked again
+	r.page.Wait(waitTimeout, contains("#talk-replays li:last-child", "Internal"))
 	r.page.Click("#again")
 	r.page.Click("#tab-talks")
 	r.page.Wait(waitTimeout, visible("#pane-talks #aired"))
@@ -250,7 +250,7 @@ func (r *endedRoom) downloadAll() {
 		r.Error("the talk's own download differs from its file in the ZIP")
 	}
 	r.expectAll("the trimmed captions", read(stem+".en.vtt"), "00:01.", "Welcome")
-	r.expectAll("the index", read("videos.csv"), ",'"+closingTitle+",Organizing team,Main hall,", ",private,", "/w/"+r.opening)
+	r.expectAll("the index", read("videos.csv"), ",'"+closingTitle+",Organizing team,Main hall,", ",internal,", "/w/"+r.opening)
 
 	for query, want := range map[string]int{
 		r.uuid:                          http.StatusConflict, // a stream has no file
