@@ -22,7 +22,8 @@ import (
 )
 
 // TestMonitor plays a script with one character per two-second segment: # is audio, . is silence,
-// _ is silence during a break, and a space is a missing source.
+// _ is silence during a break, ! is silence after which one measurement fails, and a space is
+// a missing source.
 func TestMonitor(t *testing.T) {
 	sound, silence, absent := strings.Repeat("#", 40), strings.Repeat(".", 40), strings.Repeat(" ", 20)
 	for name, tt := range map[string]struct {
@@ -35,6 +36,7 @@ func TestMonitor(t *testing.T) {
 		"pauses":        {strings.Repeat("#"+silence[:12], 8), 0, nil, 30},
 		"silence":       {sound + silence + silence, 0, []Reason{Silence}, 20},
 		"silence twice": {silence + sound + silence, 0, []Reason{Silence, Silence}, 20},
+		"slow decoder":  {sound + silence[:25] + "!" + silence, 0, []Reason{Silence}, 20},
 		"break":         {sound + strings.Repeat("_", 60) + silence[:10] + sound, 0, nil, 10},
 		"after a break": {sound + strings.Repeat("_", 60) + silence[:20], 0, []Reason{Silence}, 10},
 		"brief loss":    {sound + absent[:10] + sound, 0, nil, 6},
@@ -44,7 +46,7 @@ func TestMonitor(t *testing.T) {
 		t.Run(name, func(t *testing.T) {
 			synctest.Test(t, func(t *testing.T) {
 				var got []Reason
-				measured, start := 0, time.Now()
+				measured, hasFailed, start := 0, false, time.Now()
 				position := func() int { return min(int(time.Since(start)/(2*time.Second)), len(tt.script)-1) }
 				m := New(Options{
 					ExpectsSilence: func(context.Context, media.LiveID) bool { return tt.script[position()] == '_' },
@@ -60,8 +62,13 @@ func TestMonitor(t *testing.T) {
 					},
 					Measure: func(_ context.Context, _ media.RenditionID, segments []*media.Segment) (l Level, _ error) {
 						measured++
+						if i := strings.IndexByte(tt.script, '!'); i >= 0 && position() >= i && !hasFailed {
+							hasFailed = true
+							time.Sleep(measureTimeout)
+							return l, context.DeadlineExceeded
+						}
 						for _, s := range segments {
-							if l.TrailingSilence += s.Duration; !strings.ContainsRune("._", rune(tt.script[s.Number])) {
+							if l.TrailingSilence += s.Duration; !strings.ContainsRune("._!", rune(tt.script[s.Number])) {
 								l = Level{Audible: true}
 							}
 						}

@@ -183,10 +183,12 @@ func (m *Monitor) sampleIfDue(ctx context.Context, s Stream, st *streamState, no
 	if now.Before(st.nextSample) {
 		return
 	}
+	previous := *st
 	st.nextSample = now.Add(interval)
 	err := m.sample(ctx, s, st, now)
 	if err != nil && !st.failed && ctx.Err() == nil {
 		m.Log.Warn("cannot check stream for silence", "live", s.ID, "error", err)
+		*st = previous // a busy machine can starve the decoder, so the sample is repeated once
 	}
 	st.failed = err != nil
 	if st.silentFor >= s.Threshold && m.OnSilence != nil {
@@ -206,9 +208,13 @@ func (m *Monitor) sample(ctx context.Context, s Stream, st *streamState, now tim
 		st.nextSample = now.Add(interval - sinceLoud)
 		return nil
 	}
+	sincePrevious := interval + checkInterval
+	if st.failed {
+		sincePrevious += measureTimeout + checkInterval
+	}
 	var level Level
 	// Measure the last second first, and the whole interval only if that second is entirely silent.
-	for _, span := range []time.Duration{time.Second, interval + checkInterval} {
+	for _, span := range []time.Duration{time.Second, sincePrevious} {
 		segments := newestSegments(s.Window, span)
 		if len(segments) == 0 {
 			return nil
