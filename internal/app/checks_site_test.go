@@ -99,6 +99,8 @@ func (c *cable) forward(ctx context.Context, client net.Conn, address string) {
 	if c.isCut.Load() {
 		return
 	}
+	// After a burst, the kernel would grow the buffer until it hides a stall.
+	_ = client.(*net.TCPConn).SetReadBuffer(64 << 10)
 	server, err := net.Dial("tcp", address)
 	if err != nil {
 		return
