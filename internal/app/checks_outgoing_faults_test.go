@@ -40,6 +40,7 @@ var outgoingFaults = []fault{
 	{check: "publication", name: "server is full", reason: "publication_failed", arrange: failingUpload(http.StatusInsufficientStorage)},
 	{check: "publication", name: "copy lacks the end", reason: "copy_incomplete", arrange: incompleteCopy},
 	{check: "publication", name: "transcoding fails late", reason: "copy_unplayable", arrange: lateTranscodingFailure},
+	{check: "publication", name: "video is trimmed", reason: "copy_hidden", arrange: trimmedCopy},
 	{check: "email", name: "mail server is gone", reason: "email_failed", grants: []string{"alert recipient"}, arrange: lostMailServer},
 	{check: "updates", name: "manifest is gone", reason: "update_check_failed", grants: []string{"update check"}, arrange: lostManifest},
 	{check: "webhooks", name: "receiver refuses", reason: "webhook_failed", grants: []string{"webhook"}, arrange: refusedWebhook},
@@ -246,6 +247,16 @@ func incompleteCopy(s *checkSite) scene {
 		assert.NoError(s, err)
 	}
 	return scene{breakIt: lengthen, repair: func() { act("replace") }}
+}
+
+func trimmedCopy(s *checkSite) scene {
+	stream, key := s.newRecordedStream()
+	replay := s.recordPart(stream, key).Video
+	act := s.publishToPeerTube(peertube.New(peertube.State{}), replay)
+	return scene{
+		breakIt: func() { s.must("PUT", "/videos/"+replay+"/trim", `{"start": 2000, "end": 0}`, nil) },
+		repair:  func() { act("replace") },
+	}
 }
 
 func lateTranscodingFailure(s *checkSite) scene {

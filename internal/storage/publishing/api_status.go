@@ -167,6 +167,8 @@ func (it *item) idleReason() (reason remote.Reason, detail string) {
 		return reasonRetrieved, ""
 	case it.isMissed():
 		return reasonMissed, ""
+	case it.isJoined():
+		return reasonJoined, ""
 	case it.isFreed():
 		return reasonFreed, ""
 	case it.isUnmatched():
@@ -211,7 +213,7 @@ func (it *item) state(a activity) string {
 		return "missed"
 	case it.isUnmatched() && !it.isUploaded():
 		return "waiting"
-	case it.isUnmatched(), it.isFreed() && it.isUploaded():
+	case it.isUnmatched(), it.isJoined(), it.isFreed() && it.isUploaded():
 		return "published"
 	case !it.isUploaded():
 		return "refused"

@@ -38,7 +38,7 @@ func (q *Queue) Checks() []health.Check {
 		{
 			Name:    "publication",
 			Scope:   health.OfVideo,
-			Reasons: []*health.Reason{publicationFailed, copyIncomplete, copyUnplayable},
+			Reasons: []*health.Reason{publicationFailed, copyIncomplete, copyUnplayable, copyHidden},
 			Observe: copies.observeCopies,
 		},
 	}
@@ -50,6 +50,9 @@ type checker struct {
 	index    uint64
 	accounts []*destination
 	problems Problems
+
+	hiddenIndex uint64
+	hidden      []*item // see hiddenByEdit
 }
 
 func (c *checker) refresh(ctx context.Context) error {
@@ -95,6 +98,13 @@ func (c *checker) observeCopies(ctx context.Context) ([]health.Result, error) {
 	if err := c.refresh(ctx); err != nil {
 		return nil, err
 	}
+	if c.hiddenIndex != c.index {
+		hidden, err := c.queue.Store.hiddenByEdit(ctx, c.accounts)
+		if err != nil {
+			return nil, err
+		}
+		c.hiddenIndex, c.hidden = c.index, hidden
+	}
 	var broken, others []health.Result
 	for _, r := range c.queue.progress.copyResults() {
 		if r.State == health.Bad {
@@ -105,6 +115,12 @@ func (c *checker) observeCopies(ctx context.Context) ([]health.Result, error) {
 	}
 	for _, refusal := range c.problems.Refusals {
 		broken = append(broken, publicationFailed.Broken(refusal.Video, refusal.Detail).For(refusal.Account.ID, refusal.Account.Name))
+	}
+	for _, r := range c.queue.hiddenResults(c.hidden) {
+		isSameCopy := func(other health.Result) bool { return other.Subject == r.Subject && other.Item == r.Item }
+		if !slices.ContainsFunc(broken, isSameCopy) {
+			broken, others = append(broken, r), slices.DeleteFunc(others, isSameCopy)
+		}
 	}
 	// List the failures first, so that the limit drops the other results.
 	results := slices.Concat(broken, others)

@@ -56,6 +56,7 @@ func newFixture(t *testing.T, kind string, server http.Handler) *fixture {
 		Register(reg)
 		RegisterOrphans(reg)
 		partial.Register(reg)
+		catalog.RegisterJoins(reg)
 	})
 	f := &fixture{T: t, db: db}
 	f.uploads.catalog = catalog.New(db, db)

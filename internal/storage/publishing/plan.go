@@ -12,6 +12,8 @@ import (
 //
 //   - "Freed": a storage limit deleted the local video. The copy stays, with the privacy in Kept.
 //   - "Deleted": a person deleted the local video, so the copy must be removed.
+//   - "Joined": an edit of a timeline moved the video's media into another. On PeerTube, the copy stays
+//     as a private one, because it has comments and the edit can be undone.
 //   - "Restricted": the video is less public than when the user chose to publish it (Chosen).
 //   - "Outdated": the video's media has changed since the upload, for example by a trim.
 //   - "Unmatched": restoring a backup has lost the local video, which may yet be recovered.
@@ -43,6 +45,8 @@ type source struct {
 
 	// unconfirmed means that a restore has hidden the video. Its copy is neither withdrawn nor published.
 	unconfirmed bool
+	// joinedInto is the UUID of the video that has its media, if it was joined.
+	joinedInto string
 }
 
 // exists reports whether the catalog has the video.
@@ -203,6 +207,9 @@ func (s *source) detailsWithoutCaptions() string { return digest(s.details, "wit
 // isFreed reports whether a storage limit has deleted the video.
 func (it *item) isFreed() bool { return !it.source.exists() && it.Kept != 0 }
 
+// isJoined reports whether the copy outlives a video that was joined into another.
+func (it *item) isJoined() bool { return it.source.joinedInto != "" && it.to.Kind == kindPeerTube }
+
 // isWanted reports whether the video should be uploaded if it has no copy.
 func (it *item) isWanted() bool {
 	isChosen := it.Chosen != 0 || it.source.automatic
@@ -242,7 +249,7 @@ func (it *item) isMissed() bool {
 
 // isUnmatched reports whether a restore has lost the copy's video. Its recording may yet be recovered.
 func (it *item) isUnmatched() bool {
-	return it.Restored != nil && !it.source.exists() && !it.source.deleted && it.hasBegun()
+	return it.Restored != nil && !it.source.exists() && !it.source.deleted && !it.isJoined() && it.hasBegun()
 }
 
 // isDeleted reports whether a person has deleted the video. A copy's record is made after its video, so
@@ -270,7 +277,12 @@ func (s *source) hasRemovedPartOf(t *transfer) bool {
 }
 
 // privacy returns the video's last privacy, or 0 if a user has deleted it.
-func (it *item) privacy() catalog.Privacy { return cmp.Or(it.source.privacy, it.Kept) }
+func (it *item) privacy() catalog.Privacy {
+	if it.isJoined() {
+		return catalog.Private
+	}
+	return cmp.Or(it.source.privacy, it.Kept)
+}
 
 // isRestricted reports whether the video's audience has narrowed since it was chosen. A private video
 // can be chosen, but not one that may contain a refused talk.

@@ -23,6 +23,7 @@ const (
 	reasonUnmatched  remote.Reason = "unmatched"
 	reasonHidden     remote.Reason = "trimmed_private"
 	reasonSpareLine  remote.Reason = "spare_line"
+	reasonJoined     remote.Reason = "joined"
 	reasonFreed      remote.Reason = "freed"
 	reasonObsolete   remote.Reason = "obsolete"
 	reasonIncomplete remote.Reason = "incomplete"

@@ -140,6 +140,7 @@ func (s *Store) destination(ctx context.Context, id string) (*destination, error
 //  13. Whether it is marked as partial.
 //  14. Whether it may contain a refused talk.
 //  15. Whether it is unconfirmed. Its privacy is then the one that it waits for.
+//  16. The UUID of the video that it was joined into.
 const itemsQuery = `
 automatic (channel) AS (
 	SELECT c.id FROM publishing_destination d, json_each(d.value, '$.automatic') j
@@ -168,7 +169,8 @@ SELECT l.uuid, coalesce(c.value, '{}'), coalesce(v.name, ''), coalesce(u.privacy
 	(SELECT coalesce(sum(duration), 0) FROM recording WHERE video_id = v.id),
 	coalesce(v.id IN partial_videos, 0),
 	coalesce(v.id IN marked_videos, 0),
-	u.video_id IS NOT NULL
+	u.video_id IS NOT NULL,
+	coalesce((SELECT holder.uuid FROM joined_videos j CROSS JOIN video holder ON holder.id = j.video_id WHERE j.uuid = l.uuid), '')
 FROM listed l
 LEFT JOIN publishing_copy c ON c.destination = ?1 AND c.video = l.uuid
 LEFT JOIN video v ON v.uuid = l.uuid AND NOT v.is_live
@@ -199,7 +201,8 @@ func readItems(ctx context.Context, q state.Querier, d *destination, video strin
 		var value, shown, talk []byte
 		var details string
 		err := row.Scan(&it.uuid, &value, &local.name, &local.privacy, &local.automatic, &local.deleted, &local.movedTo,
-			&local.mediaText, &shown, &details, &talk, &local.length, &local.partial, &local.marked, &local.unconfirmed)
+			&local.mediaText, &shown, &details, &talk, &local.length, &local.partial, &local.marked, &local.unconfirmed,
+			&local.joinedInto)
 		if err != nil {
 			return nil, err
 		}
@@ -223,11 +226,12 @@ func readItems(ctx context.Context, q state.Querier, d *destination, video strin
 	partials, partialsErr := videosIn(ctx, q, partial.Table)
 	marked, markedErr := catalog.MarkedVideos(ctx, q)
 	unconfirmed, unconfirmedErr := catalog.UnconfirmedQuery(ctx, q)
-	if err := cmp.Or(deletionsErr, talksErr, partialsErr, markedErr, unconfirmedErr); err != nil {
+	joined, joinedErr := joinedVideos(ctx, q)
+	if err := cmp.Or(deletionsErr, talksErr, partialsErr, markedErr, unconfirmedErr, joinedErr); err != nil {
 		return nil, err
 	}
 	query := `WITH ` + deletions + `, talk_videos AS (` + talks + `), partial_videos AS (` + partials + `),
-		marked_videos AS (` + marked + `), unconfirmed AS (` + unconfirmed + `),` + itemsQuery
+		marked_videos AS (` + marked + `), unconfirmed AS (` + unconfirmed + `), joined_videos AS (` + joined + `),` + itemsQuery
 	return state.List(ctx, q, "copies", scan, query, d.ID, video)
 }
 
@@ -239,6 +243,15 @@ func videosIn(ctx context.Context, q state.Querier, table string) (string, error
 		return `SELECT video_id FROM ` + table, nil
 	}
 	return `SELECT 0 WHERE 0`, err
+}
+
+// joinedVideos returns a query for the UUID of each joined video, with the ID of the video that has its media.
+func joinedVideos(ctx context.Context, q state.Querier) (string, error) {
+	exists, err := state.HasTable(ctx, q, "joined_video")
+	if exists {
+		return `SELECT uuid, video_id FROM joined_video`, nil
+	}
+	return `SELECT '' AS uuid, 0 AS video_id WHERE 0`, err
 }
 
 // canKeepOld reports whether all nodes know videoCopy.Replaced, which Shoal 0.5.0 would drop from a
@@ -269,9 +282,12 @@ func digest(values ...any) string {
 
 // KeepCopies lets a video's copies outlive it. It must be called before a deletion that only frees
 // space. It stores the privacy that the copies keep, which is Private for one that shows something
-// that was trimmed away.
+// that was trimmed away, and for those of the videos that were joined into this one.
 func (s *Store) KeepCopies(ctx context.Context, video string) error {
 	return s.updateCopies(ctx, video, func(c *videoCopy, it *item) {
+		if it.isJoined() {
+			c.Kept = catalog.Private
+		}
 		if !it.source.exists() {
 			return
 		}
@@ -288,20 +304,39 @@ func (s *Store) KeepCopies(ctx context.Context, video string) error {
 // ReleaseCopies undoes KeepCopies, unless the video has been deleted.
 func (s *Store) ReleaseCopies(ctx context.Context, video string) error {
 	return s.updateCopies(ctx, video, func(c *videoCopy, it *item) {
-		if it.source.exists() {
+		if it.source.exists() || it.isJoined() {
 			c.Kept = 0
 		}
 	})
 }
 
-// updateCopies changes a video's records at all destinations, including the disconnected ones.
+// updateCopies changes the records of a video and of those that were joined into it. It covers all
+// destinations, including the disconnected ones.
 func (s *Store) updateCopies(ctx context.Context, video string, change func(*videoCopy, *item)) error {
-	all, err := state.Get(ctx, s.reader, func(q state.Querier) ([]*item, error) { return readAllItems(ctx, q, video) })
+	all, err := state.Get(ctx, s.reader, func(q state.Querier) (all []*item, err error) {
+		joined, err := joinedVideos(ctx, q)
+		if err != nil {
+			return nil, err
+		}
+		videos, err := state.List(ctx, q, "joined videos", state.ScanColumn[string],
+			`SELECT ?1 UNION SELECT uuid FROM (`+joined+`) WHERE video_id = (SELECT id FROM video WHERE uuid = ?1)`, video)
+		if err != nil {
+			return nil, err
+		}
+		for _, uuid := range videos {
+			items, err := readAllItems(ctx, q, uuid)
+			if err != nil {
+				return nil, err
+			}
+			all = append(all, items...)
+		}
+		return all, nil
+	})
 	if err != nil {
 		return err
 	}
 	for _, it := range all {
-		err := s.updateCopy(ctx, it.to.ID, video, func(c *videoCopy) { change(c, it) })
+		err := s.updateCopy(ctx, it.to.ID, it.uuid, func(c *videoCopy) { change(c, it) })
 		if catalog.IgnoreNotFound(err) != nil {
 			return err
 		}

@@ -114,7 +114,7 @@ export function copyRow(
     replace.hidden = !isOutdated;
     remove.hidden = !(isActive || mayBeOnlyCopy) || isMissed;
     dismiss.hidden = !isMissed;
-    const isVideoGone = isMissed || isUnmatched || isFreed;
+    const isVideoGone = isMissed || isUnmatched || isFreed || copy?.reason === "joined";
     if (isVideoGone && title instanceof HTMLAnchorElement) title.removeAttribute("href");
   }
   return { node, update };
