@@ -99,9 +99,7 @@ func (a *API) putCaption(c *call) error {
 	if err != nil {
 		return err
 	}
-	// The uploaded timestamps refer to the trimmed video, but captions are stored with those of the
-	// whole recording.
-	if vtt, err = c.untrimCaptions(vtt); err != nil {
+	if vtt, err = c.mergeCaptions(vtt); err != nil {
 		return err
 	}
 	packed, err := captions.Compress(vtt)
@@ -207,18 +205,21 @@ func (c *call) trimCaptions(v *catalog.Video, vtt []byte) ([]byte, error) {
 	return t.Captions(vtt), err
 }
 
-// untrimCaptions is the inverse of trimCaptions, for a file that is being uploaded.
-func (c *call) untrimCaptions(vtt []byte) ([]byte, error) {
+// mergeCaptions returns the file to store for an upload. It keeps the stored cues that trimCaptions
+// leaves out.
+func (c *call) mergeCaptions(upload []byte) ([]byte, error) {
 	t, err := c.trimOf(&c.Video)
 	if err != nil {
-		return vtt, err
+		return nil, err
 	}
-	// Nothing was cut from the start or the middle, so the timestamps need no change.
-	if t.Start == 0 && len(t.Gaps) == 0 {
-		return vtt, nil
+	packed, err := c.api.catalog.CaptionToReplace(c.Context(), c.Video.UUID, c.Request.PathValue("language"))
+	if err != nil {
+		return nil, err
 	}
-	// Add the time that was trimmed from the start, and then that of the sections cut from the middle.
-	const noEndLimit = 0
-	shifted := captions.Shift(vtt, t.Start, noEndLimit)
-	return captions.Remap(shifted, t.Gaps.ToRecordingTime), nil
+	stored, _ := captions.Decompress(packed) // an upload also repairs a file that cannot be read
+	merged := t.ReplaceCaptions(stored, upload)
+	if len(merged) > captions.MaxTrackSize {
+		return nil, api.Invalid("captionfile", "is too large together with the captions that the trim hides")
+	}
+	return merged, nil
 }

@@ -218,3 +218,13 @@ func (c *Catalog) Caption(ctx context.Context, uuid, language string) ([]byte, e
 			`SELECT p.body FROM caption p JOIN video v ON v.id = p.video_id WHERE v.uuid = ? AND p.language = ?`, uuid, language)
 	})
 }
+
+// CaptionToReplace returns the body that PutCaption would replace, or nil.
+func (c *Catalog) CaptionToReplace(ctx context.Context, uuid, language string) ([]byte, error) {
+	language, err := c.storedCaptionLanguage(ctx, uuid, language)
+	if err != nil {
+		return nil, err
+	}
+	body, err := c.Caption(ctx, uuid, language)
+	return body, IgnoreNotFound(err)
+}

@@ -82,7 +82,7 @@ func TestEncodeTrack(t *testing.T) {
 	if got != want {
 		t.Errorf("got %q, want %q", got, want)
 	}
-	if cut := string(captions.DropLiveAcross([]byte(got), 2*time.Second, 20*time.Second)); strings.Contains(cut, "Good") || !strings.Contains(cut, "Bye") {
+	if cut := string(captions.Shown([]byte(got), 2*time.Second, 20*time.Second)); strings.Contains(cut, "Good") || !strings.Contains(cut, "Bye") {
 		t.Errorf("after a trim: %q", cut)
 	}
 	if improves(body, 6, 22*time.Second) || !improves(body, 7, 22*time.Second) || !improves(body, 6, time.Minute) {

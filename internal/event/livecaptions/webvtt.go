@@ -148,16 +148,15 @@ func (b *block) extend(text string, end time.Duration) {
 	b.end = max(b.end, end)
 }
 
-// dropBefore removes the blocks of live captions that start before a time. It does not change an
-// uploaded file, which the owner has reviewed.
+// dropBefore removes the blocks of live captions that start before a time. It keeps uploaded ones,
+// which the owner has reviewed.
 func dropBefore(vtt []byte, until time.Duration) []byte {
-	rest, isLive := bytes.CutPrefix(vtt, []byte(captions.LiveHeader))
-	if !isLive {
+	if !bytes.HasPrefix(vtt, []byte(captions.LiveHeader)) {
 		return vtt
 	}
-	// Remap writes a plain WEBVTT header, so the live header and its counts are put back afterwards.
-	counts, _, _ := bytes.Cut(rest, []byte("\n"))
-	// Remap moves every earlier time up to until, which leaves the earlier blocks without duration.
-	kept := captions.Remap(captions.DropLiveAcross(vtt, until), func(t time.Duration) time.Duration { return max(t, until) })
-	return slices.Concat([]byte(captions.LiveHeader), counts, bytes.TrimPrefix(kept, []byte("WEBVTT")))
+	track := captions.ParseTrack(vtt)
+	track.Cues = slices.DeleteFunc(track.Cues, func(c captions.Cue) bool {
+		return c.Kind != captions.Written && c.Start < until.Truncate(time.Millisecond)
+	})
+	return track.Bytes()
 }

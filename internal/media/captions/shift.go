@@ -2,7 +2,6 @@ package captions
 
 import (
 	"bytes"
-	"slices"
 	"strings"
 	"time"
 )
@@ -31,26 +30,4 @@ func Remap(vtt []byte, f func(time.Duration) time.Duration) []byte {
 		out.WriteString("\n" + strings.Join(fields, " ") + "\n" + text + "\n")
 	}
 	return out.Bytes()
-}
-
-// LiveHeader starts a file that was made from live captions.
-const LiveHeader = "WEBVTT\n\nNOTE live captions"
-
-// DropLiveAcross removes the cues of live captions that span any of the cuts. Such a cue may hold
-// words from both sides, including the side that is being cut away, and the owner has never reviewed
-// it. Other files are returned unchanged.
-func DropLiveAcross(vtt []byte, cuts ...time.Duration) []byte {
-	if !bytes.HasPrefix(vtt, []byte(LiveHeader)) {
-		return vtt
-	}
-	kept := slices.DeleteFunc(strings.SplitAfter(string(vtt), "\n\n"), func(block string) bool {
-		header, _, _ := strings.Cut(block, "\n")
-		c := parseTiming(header)
-		return c != nil && slices.ContainsFunc(cuts, func(cut time.Duration) bool {
-			// Cue times are whole milliseconds, so compare the start at that precision. A cue that
-			// starts in the same millisecond as the cut does not span it.
-			return c.start < cut.Truncate(time.Millisecond) && cut < c.end
-		})
-	})
-	return []byte(strings.Join(kept, ""))
 }

@@ -2,10 +2,9 @@ package trim
 
 import "shoal/internal/media/captions"
 
-// Captions converts the timestamps of stored captions from the untrimmed to the trimmed video.
-func (t Trim) Captions(vtt []byte) []byte {
-	// A live caption that spans a cut may hold words that were trimmed away, so it is dropped.
-	vtt = captions.DropLiveAcross(vtt, t.Gaps.ToRecordingTime(t.Start), t.Gaps.ToRecordingTime(t.End))
+// Captions returns the stored captions that viewers may see, with the timestamps of the trimmed video.
+func (t Trim) Captions(stored []byte) []byte {
+	vtt := captions.Shown(stored, t.Gaps.ToRecordingTime(t.Start), t.Gaps.ToRecordingTime(t.End))
 	// Gaps are periods that the replay leaves out because they have another codec. Close them up.
 	if len(t.Gaps) > 0 {
 		vtt = captions.Remap(vtt, t.Gaps.ToReplayTime)
@@ -14,4 +13,18 @@ func (t Trim) Captions(vtt []byte) []byte {
 		return vtt
 	}
 	return captions.Shift(vtt, -t.Start, t.Length())
+}
+
+// ReplaceCaptions returns the file to store for an upload, whose timestamps are those of the trimmed
+// video. The stored cues that Captions leaves out stay, because the uploader has not seen them.
+func (t Trim) ReplaceCaptions(stored, upload []byte) []byte {
+	if t.Start > 0 || len(t.Gaps) > 0 {
+		const noEndLimit = 0
+		upload = captions.Remap(captions.Shift(upload, t.Start, noEndLimit), t.Gaps.ToRecordingTime)
+	}
+	end := captions.Forever
+	if t.End > 0 {
+		end = t.Gaps.ToRecordingTime(t.End)
+	}
+	return captions.Replace(stored, upload, t.Gaps.ToRecordingTime(t.Start), end)
 }

@@ -79,10 +79,10 @@ func (c *copier) cuesOf(track []byte, p Piece, newStart time.Duration, followsUn
 	// it. The exception is a moved cut between two replays with the same privacy.
 	if c.order.Move == nil || c.sources[0].Video.Privacy != c.sources[1].Video.Privacy {
 		if from > 0 {
-			track = captions.DropLiveAcross(track, from)
+			track = captions.Shown(track, from)
 		}
 		if p.To != catalog.NoEndSegment {
-			track = captions.DropLiveAcross(track, p.End)
+			track = captions.Shown(track, p.End)
 		}
 	}
 	moved := captions.Remap(track, func(t time.Duration) time.Duration {
