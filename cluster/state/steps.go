@@ -22,6 +22,8 @@ const (
 	StepHiddenVideos
 	StepUnconfirmedVideos
 	StepUnconfirmedEpisodes
+	StepJoinedPlaces
+	StepFormerParts
 )
 
 // AddStep registers the SQL of a step. It panics if the step is invalid or already registered.

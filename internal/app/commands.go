@@ -130,6 +130,7 @@ func commands(version string) *state.Registry {
 	trim.RegisterRestoredEdits(reg)
 	catalog.RegisterUnconfirmed(reg)
 	aircheck.RegisterUnconfirmed(reg)
+	trim.RegisterHistory(reg)
 	markEssential(reg)
 	return reg
 }

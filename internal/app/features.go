@@ -60,6 +60,7 @@ func newFeatures(o *outputs) *features {
 	archive := n.attachStationArchive()
 	n.mount(&timeline.Service{
 		Editor: editor, Talks: n.talks, State: n.queue, Replicas: n.replicas, Files: n.store, Now: n.cluster.Now, Archive: archive,
+		Copies: n.publishing.VisibleCopies,
 	})
 	n.capture = &capture.Service{
 		Capturer: &capture.Capturer{Sandbox: n.sandbox, Encoders: n.encoders, Log: n.log},

@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"os"
 	"path/filepath"
+	"regexp"
 	"slices"
 	"strings"
 	"testing"
@@ -50,10 +51,13 @@ func TestRestoreKeepsTimelineEdits(t *testing.T) {
 	for _, tt := range []struct {
 		name       string
 		recordings bool // in the backup, instead of on the disk
+		joined     bool // before the backup
+		undo       bool // after the restore
 		edit       func(*talkRoom, []timeline.Part)
 	}{
 		{name: "split", edit: func(r *talkRoom, parts []timeline.Part) { split(r, parts[0]) }},
-		{name: "join", edit: join},
+		{name: "join", edit: join, undo: true},
+		{name: "join undone", joined: true, edit: func(r *talkRoom, parts []timeline.Part) { r.edit(wantedAgain(parts)...) }},
 		{name: "split and join", edit: splitAndJoin},
 		{name: "media in the backup", edit: splitAndJoin, recordings: true},
 		{name: "original deleted", edit: func(r *talkRoom, parts []timeline.Part) {
@@ -70,11 +74,15 @@ func TestRestoreKeepsTimelineEdits(t *testing.T) {
 					r.say(talk, 20)
 				}
 				r.end()
+				unedited, parts := r.describeParts(), r.timeline().Parts[1:]
+				if tt.joined {
+					join(r, parts)
+				}
 				ctx, stopKeeper := context.WithCancel(t.Context())
 				go r.node.KeepRestrictions(ctx)
 				synctest.Wait()
 				backup := r.call("GET", fmt.Sprint("/api/v1/shoal/backup?recordings=", tt.recordings), "", nil)
-				tt.edit(r, r.timeline().Parts[1:])
+				tt.edit(r, parts)
 				time.Sleep(70 * time.Second) // the old recordings are deleted
 				want := r.describeParts()
 				before := r.timeline().Parts
@@ -107,6 +115,15 @@ func TestRestoreKeepsTimelineEdits(t *testing.T) {
 				var videos struct{ Total int }
 				if reply := r.call("GET", "/api/v1/users/me/videos?isLive=false", "", &videos); videos.Total != len(want) {
 					t.Errorf("want only the %d parts in %s", len(want), reply)
+				}
+				if tt.undo {
+					r.edit(wantedAgain(parts)...)
+					// A cut's time may be rounded to another millisecond.
+					times := regexp.MustCompile(`, \d{4}-.* UTC`)
+					isSame := func(a, b string) bool { return times.ReplaceAllString(a, "") == times.ReplaceAllString(b, "") }
+					if got := r.describeParts(); !slices.EqualFunc(got, unedited, isSame) {
+						t.Errorf("undoing the edit gives\n%s\nwant\n%s", strings.Join(got, "\n"), strings.Join(unedited, "\n"))
+					}
 				}
 			})
 		})

@@ -3,6 +3,7 @@ package app_test
 import (
 	"encoding/json"
 	"fmt"
+	"math"
 	"net/http"
 	"slices"
 	"strings"
@@ -47,6 +48,14 @@ func (r *talkRoom) edit(parts ...timeline.WantedPart) []timeline.Part {
 		r.Fatalf("the edit has ended with %+v", progress)
 	}
 	return r.timeline().Parts
+}
+
+// wantedAgain returns the edit that leads back to some parts.
+func wantedAgain(parts []timeline.Part) (all []timeline.WantedPart) {
+	for _, p := range parts {
+		all = append(all, timeline.WantedPart{Start: p.Start, End: p.End, Talk: p.Talk})
+	}
+	return all
 }
 
 // TestTimeline repairs a day on which nobody pressed Next talk, while the next one is on the air.
@@ -106,6 +115,8 @@ func TestTimeline(t *testing.T) {
 
 		// A video that is joined to another leaves its link and its comments there.
 		r.call("POST", "/api/v1/videos/"+all[1].UUID+"/comment-threads", `{"text": "Well said"}`, nil)
+		r.call("POST", "/api/v1/shoal/videos/"+all[1].UUID+"/links", `{"name": "talk-two"}`, nil)
+		beforeJoin := r.timeline().Parts
 		r.startEdit(timeline.WantedPart{Start: parts[0].Start, End: parts[1].End, Talk: "one"})
 		r.powerCut(time.Minute)
 		time.Sleep(70 * time.Second) // recovery has looked at the disk
@@ -113,15 +124,23 @@ func TestTimeline(t *testing.T) {
 		if got := r.call("GET", "/api/v1/videos/"+all[0].UUID+"/comment-threads", "", nil); !strings.Contains(got, "Well said") {
 			t.Errorf("the joined video has the comments %s", got)
 		}
+		start := fmt.Sprint("?start=", math.Ceil(beforeJoin[1].Start.Sub(beforeJoin[0].Start).Seconds()))
 		oldPage := "/w/" + catalog.ShortUUID(all[1].UUID)
-		if got := r.request("GET", oldPage, "", "").Header().Get("Location"); got != "/w/"+catalog.ShortUUID(all[0].UUID) {
-			t.Errorf("the old link leads to %q", got)
+		if got := r.request("GET", oldPage, "", "").Header().Get("Location"); got != "/w/"+catalog.ShortUUID(all[0].UUID)+start {
+			t.Errorf("the old link leads to %q, want the joined video with %s", got, start)
+		}
+		if got := r.request("GET", "/s/talk-two", "", "").Header().Get("Location"); got != "/w/"+all[0].UUID+start {
+			t.Errorf("the short link leads to %q, want the joined video with %s", got, start)
 		}
 		r.call("PUT", "/api/v1/videos/"+all[0].UUID, `{"privacy": 2}`, nil)
 		if got := r.request("GET", oldPage, "", "").Code; got != http.StatusNotFound {
 			t.Errorf("the old link to a video that is now unlisted gives status %d", got)
 		}
-		evening := r.replays()[3] // the power cut has ended it
+		r.edit(wantedAgain(beforeJoin[:2])...)
+		if got := r.call("GET", "/api/v1/videos/"+all[1].UUID+"/comment-threads", "", nil); !strings.Contains(got, "Well said") {
+			t.Errorf("after the join is undone, its video has the comments %s", got)
+		}
+		evening := r.replays()[4] // the power cut has ended it
 		if after := frames() - strings.Count(r.original(evening), "<<"); after != before {
 			t.Errorf("%d frames after the edits, want %d", after, before)
 		}

@@ -20,7 +20,9 @@ func TestCorrectCaptionsOfTrimmedVideo(t *testing.T) {
 			}
 		}
 		download := func() string {
-			var list struct{ Data []struct{ CaptionPath string } }
+			var list struct {
+				Data []struct{ CaptionPath string }
+			}
 			r.call("GET", "/api/v1/videos/"+video+"/captions", "", &list)
 			return r.request("GET", list.Data[0].CaptionPath, "", "").Body.String()
 		}

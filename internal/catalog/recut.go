@@ -4,8 +4,6 @@ import (
 	"context"
 	"time"
 
-	"github.com/google/uuid"
-
 	"shoal/cluster/state"
 )
 
@@ -106,21 +104,4 @@ func JoinReplayTx(tx *state.Tx, from, into *Video) error {
 		return err
 	}
 	return removeVideo(tx, from, "")
-}
-
-// JoinedInto returns the video into which a replay was joined, given that replay's UUID or short
-// UUID. An old link must not reveal a video to a new audience, so the video must be public, or have
-// the same privacy as the replay had and not be private. Otherwise the error is ErrNotFound.
-func (c *Catalog) JoinedInto(ctx context.Context, ref string) (Video, error) {
-	id, err := ParseShortUUID(ref)
-	if full, fullErr := uuid.Parse(ref); fullErr == nil {
-		id, err = full.String(), nil
-	}
-	if err != nil {
-		return Video{}, ErrNotFound
-	}
-	return state.Find(ctx, state.TableReader(c.reader, "joined_video"), ErrNotFound, func(q state.Querier) (Video, error) {
-		return videoBy(ctx, q, `v.id = (SELECT target.id FROM joined_video j CROSS JOIN video target ON target.id = j.video_id
-			WHERE j.uuid = ? AND (target.privacy = ? OR target.privacy = j.privacy AND j.privacy <> ?))`, id, Public, Private)
-	})
 }

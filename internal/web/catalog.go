@@ -2,6 +2,7 @@ package web
 
 import (
 	"context"
+	"net/url"
 
 	"shoal/internal/catalog"
 	"shoal/internal/catalog/branding"
@@ -38,12 +39,12 @@ func (c Catalog) Exists(ctx context.Context, kind Kind, ref string) bool {
 }
 
 // JoinedInto implements joinedVideos.
-func (c Catalog) JoinedInto(ctx context.Context, ref string) string {
-	v, err := c.Catalog.JoinedInto(ctx, ref)
+func (c Catalog) JoinedInto(ctx context.Context, ref string, link *url.URL) (into, query string) {
+	v, start, err := c.Catalog.JoinedInto(ctx, ref)
 	if err != nil {
-		return ""
+		return "", ""
 	}
-	return catalog.ShortUUID(v.UUID)
+	return catalog.ShortUUID(v.UUID), catalog.JoinedQuery(link, start)
 }
 
 // Brand returns a function for Options.Brand that reads the instance's branding from source.

@@ -334,7 +334,8 @@ func (p *timelineTab) reviewNeighbors() {
 
 // joinPublished reaches the timeline from a replay's editor.
 func (p *timelineTab) joinPublished() {
-	p.page.Goto(p.site.URL + "/my/videos/" + p.parts()[3].text("video"))
+	joined := p.parts()[3]
+	p.page.Goto(p.site.URL + "/my/videos/" + joined.text("video"))
 	p.click("#timeline-link")
 	p.await("#part-title", "Cancelled")
 	p.click("#join")
@@ -346,6 +347,19 @@ func (p *timelineTab) joinPublished() {
 		p.Fatalf("got %d parts after the join, want 3", len(parts))
 	}
 	p.parts()[2].expect(object{"title": "<b>Sails</b>", "privacy": public})
+
+	// Splitting at the old cut gives the video back.
+	p.page.Wait(waitTimeout, showsFrame)
+	oldCut := p.timeOf(joined, "start").Sub(p.timeOf(p.parts()[2], "start"))
+	p.page.Do(fmt.Sprintf(`document.querySelector("#timeline-video").currentTime = %f`, oldCut.Seconds()))
+	p.page.Wait(waitTimeout, showsFrame)
+	p.click("#split")
+	p.await("#pending", "2 parts")
+	p.click("#apply")
+	p.await("#edit-review", "come back")
+	p.click("#confirm-yes")
+	p.await("#apply-outcome.good", "applied")
+	p.parts()[3].expect(object{"video": joined.text("video"), "title": joined.text("title"), "talk": joined.text("talk")})
 }
 
 func (p *timelineTab) chooseDays() {

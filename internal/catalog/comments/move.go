@@ -35,3 +35,19 @@ func MoveTx(tx *state.Tx, from, to string) error {
 	}
 	return nil
 }
+
+// MoveThreadsTx is like MoveTx for the threads with the given IDs. It leaves the ratings alone.
+func MoveThreadsTx(tx *state.Tx, threads []int64, from, to string) error {
+	if len(threads) == 0 || from == to {
+		return nil
+	}
+	for _, thread := range threads {
+		if _, err := tx.Exec(`UPDATE remark SET video = ? WHERE video = ? AND thread = ?`, to, from, thread); err != nil {
+			return err
+		}
+	}
+	_, err := tx.Exec(`INSERT INTO remark_tally (video, comments, likes, dislikes)
+		SELECT uuid, (SELECT count(*) FROM remark WHERE remark.video = v.uuid AND remark.state = 0), 0, 0 FROM video v WHERE uuid IN (?, ?)
+		ON CONFLICT DO UPDATE SET comments = excluded.comments`, from, to)
+	return err
+}

@@ -78,17 +78,17 @@ func (routes Routes) remove(c *api.Call, _, _ *api.None) (api.None, error) {
 func (s *Store) Handler(pages http.Handler) http.Handler {
 	return httpd.HandlerFunc(func(w http.ResponseWriter, r *http.Request) error {
 		// A link at the end of a sentence is often copied together with the punctuation.
-		uuid, err := s.Resolve(r.Context(), strings.TrimRight(r.PathValue("name"), "/.,!)"))
+		d, err := s.resolve(r.Context(), strings.TrimRight(r.PathValue("name"), "/.,!)"))
 		if err != nil {
 			return err
 		}
-		if uuid == "" {
+		if d.uuid == "" {
 			pages.ServeHTTP(w, r)
 			return nil
 		}
 		// The URL's fragment may hold a video's access key. Browsers carry it over to the target.
-		target := url.URL{Path: "/w/" + uuid, RawQuery: r.URL.RawQuery}
-		if isNavigation(r) {
+		target := url.URL{Path: "/w/" + d.uuid, RawQuery: catalog.JoinedQuery(r.URL, d.start)}
+		if isNavigation(r) && d.start == 0 { // the player reads its start from the browser's URL
 			forwarded := *r
 			forwarded.URL = &target
 			pages.ServeHTTP(w, &forwarded)

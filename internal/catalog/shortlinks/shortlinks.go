@@ -10,6 +10,7 @@ import (
 	"database/sql"
 	"errors"
 	"fmt"
+	"time"
 
 	"shoal/cluster/state"
 	"shoal/internal/catalog"
@@ -65,7 +66,7 @@ func (l Link) Opens(p catalog.Privacy) bool { return l.AnyPrivacy || p == catalo
 type Store struct {
 	proposer state.Proposer
 	reader   state.Reader
-	targets  memo.Cache[string, string] // UUIDs by name
+	targets  memo.Cache[string, destination] // UUIDs by name
 }
 
 // cachedLinks exceeds the number of posters at a large conference.
@@ -73,7 +74,7 @@ const cachedLinks = 128
 
 // New returns a Store for the replicated state.
 func New(p state.Proposer, r state.Reader) *Store {
-	return &Store{proposer: p, reader: state.TableReader(r, "short_link"), targets: memo.New[string, string](cachedLinks)}
+	return &Store{proposer: p, reader: state.TableReader(r, "short_link"), targets: memo.New[string, destination](cachedLinks)}
 }
 
 // Add gives a video a link, or updates the video's existing link with that name. An empty name is
@@ -113,29 +114,62 @@ func (s *Store) List(ctx context.Context, video int64) ([]Link, error) {
 // Resolve returns the UUID of the video that has the given link name. It returns "" if the name is
 // unknown or the video's privacy disables the link.
 func (s *Store) Resolve(ctx context.Context, name string) (uuid string, err error) {
-	name, ok := Normalize(name)
-	if !ok {
-		return "", nil
-	}
-	return memo.Load(s.targets, s.reader.Index(), name, func() (string, error) { return s.readTarget(ctx, name) })
+	d, err := s.resolve(ctx, name)
+	return d.uuid, err
 }
 
-func (s *Store) readTarget(ctx context.Context, name string) (uuid string, err error) {
+// destination is where a link leads. The zero value is nowhere.
+type destination struct {
+	uuid  string
+	start time.Duration // of the replay that had the link, if that was joined into the video
+}
+
+func (s *Store) resolve(ctx context.Context, name string) (destination, error) {
+	name, ok := Normalize(name)
+	if !ok {
+		return destination{}, nil
+	}
+	return memo.Load(s.targets, s.reader.Index(), name, func() (destination, error) { return s.readTarget(ctx, name) })
+}
+
+func (s *Store) readTarget(ctx context.Context, name string) (d destination, err error) {
 	var l Link
 	var privacy catalog.Privacy
 	err = s.reader.Read(ctx, func(q state.Querier) error {
-		return q.QueryRowContext(ctx,
+		err := q.QueryRowContext(ctx,
 			`SELECT v.uuid, v.privacy, l.any_privacy FROM short_link l JOIN video v ON v.id = l.video_id WHERE l.name = ?`, name).
-			Scan(&uuid, &privacy, &l.AnyPrivacy)
+			Scan(&d.uuid, &privacy, &l.AnyPrivacy)
+		if err != nil {
+			return err
+		}
+		d.start, err = joinedStart(ctx, q, name, d.uuid)
+		return err
 	})
-	if err != nil && !errors.Is(err, sql.ErrNoRows) {
-		return "", fmt.Errorf("resolve short link: %w", err)
+	if errors.Is(err, sql.ErrNoRows) || errors.Is(err, catalog.ErrNotFound) {
+		return destination{}, nil
 	}
-	// For an unknown name, l and privacy are zero, so Opens returns false too.
+	if err != nil {
+		return destination{}, fmt.Errorf("resolve short link: %w", err)
+	}
 	if !l.Opens(privacy) {
-		return "", nil
+		return destination{}, nil
 	}
-	return uuid, nil
+	return d, nil
+}
+
+// joinedStart returns catalog.JoinedStart if a join has moved the link to the video, and otherwise 0.
+func joinedStart(ctx context.Context, q state.Querier, name, video string) (time.Duration, error) {
+	migrated, err := state.HasTable(ctx, q, catalog.JoinedReferenceTable)
+	if !migrated {
+		return 0, err
+	}
+	joined, err := state.One(ctx, q, "origin of a short link", nil, state.ScanColumn[string], `SELECT r.uuid FROM joined_reference r
+		CROSS JOIN joined_video j ON j.uuid = r.uuid CROSS JOIN video v ON v.id = j.video_id
+		WHERE r.kind = 'link' AND r.name = ? AND v.uuid = ?`, name, video)
+	if joined == "" {
+		return 0, err
+	}
+	return catalog.JoinedStart(ctx, q, joined)
 }
 
 // add is the Raft command behind Store.Add.

@@ -31,7 +31,11 @@ func (s *Service) Get(ctx context.Context, stream *catalog.Video, mayManage Acce
 		if err := v.open(ctx, e); err != nil {
 			return Timeline{}, err
 		}
-		parts = append(parts, v.describe(e, guess.slots))
+		part := v.describe(e, guess.slots)
+		if part.Former, err = v.formerParts(ctx, e); err != nil {
+			return Timeline{}, err
+		}
+		parts = append(parts, part)
 	}
 	gaps, dropouts, err := s.separateDropouts(ctx, stream.ID, gapsOf(parts))
 	if err != nil {
@@ -96,6 +100,20 @@ func (v *view) describe(e *entry, estimates []slot) Part {
 	isRecordableTalk := e.Talk != "" && !slices.Contains(v.refused, e.Talk)
 	p.Publishable = e.Privacy == catalog.Private && isRecordableTalk && len(p.Unrecorded) == 0 && !hasOtherTalks
 	return p
+}
+
+// formerParts returns Part.Former, the latest first. It leaves out the talks that an edit cannot name.
+func (v *view) formerParts(ctx context.Context, e *entry) (all []FormerPart, _ error) {
+	if !e.Edited || e.locked != "" {
+		return nil, nil
+	}
+	history, err := v.Editor.History(ctx, e.Video)
+	for _, f := range history {
+		if f.Talk == "" || v.indexOf(f.Talk) >= 0 || v.isPlaced(f.Talk) {
+			all = append(all, FormerPart{Start: f.Start, End: f.End, Talk: f.Talk})
+		}
+	}
+	return all, err
 }
 
 // gapsOf returns the times without media between and inside the parts.

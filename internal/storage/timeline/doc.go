@@ -16,6 +16,8 @@
 //   - The proposal is the edit that the program suggests where presses are missing.
 //   - In an edit, the old parts are the sources and the new ones the targets (see trim.Recut). A
 //     target consists of pieces of sources.
+//   - A former part is a source as it was before its edit. A target that is like one gets its video
+//     and texts back, which undoes that edit.
 //
 // # Routes
 //

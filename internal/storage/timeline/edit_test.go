@@ -188,9 +188,7 @@ func TestTalkGetsItsTextsAndCaptions(t *testing.T) {
 		if v.Name != talk || details == nil || *details != want {
 			t.Errorf("got %q with %+v, want %+v", v.Name, details, want)
 		}
-		packed, err := r.catalog.Caption(ctx, v.UUID, "en")
-		assert.NoError(t, err)
-		text, _ := captions.Decompress(packed)
+		text := captions.Shown(r.storedCaptions(v.UUID, "en"))
 		if want := captions.LiveHeader + "\n\n00:05:00.000 --> 00:05:00.900\n" + cue + "\n"; string(text) != want {
 			t.Errorf("the captions of %s are %q, want %q", talk, text, want)
 		}

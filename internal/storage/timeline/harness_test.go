@@ -23,6 +23,9 @@ import (
 	"shoal/cluster/state"
 	"shoal/internal/catalog"
 	"shoal/internal/catalog/catalogtest"
+	"shoal/internal/catalog/comments"
+	"shoal/internal/catalog/playlists"
+	"shoal/internal/catalog/shortlinks"
 	"shoal/internal/catalog/streamconfig"
 	"shoal/internal/event/talks"
 	"shoal/internal/live/broadcast"
@@ -95,6 +98,11 @@ func register(reg *state.Registry) {
 	talks.RegisterReviews(reg)
 	talks.RegisterScreening(reg)
 	replaylanguages.Register(reg)
+	trim.RegisterHistory(reg)
+	catalog.RegisterDeletions(reg)
+	shortlinks.Register(reg)
+	comments.Register(reg)
+	playlists.Register(reg)
 	reg.Add(catalogtest.SQLCommand{})
 }
 

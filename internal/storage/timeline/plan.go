@@ -1,12 +1,10 @@
 package timeline
 
 import (
-	"cmp"
 	"context"
 	"errors"
 	"net/http"
 	"slices"
-	"time"
 
 	"shoal/internal/api"
 	"shoal/internal/catalog"
@@ -75,8 +73,9 @@ func (s *Service) Apply(ctx context.Context, stream *catalog.Video, mayManage Ac
 type planner struct {
 	*view
 	recut   trim.Recut
-	entries []*entry // entries[i] is the old part of recut.Sources[i]
-	drafts  []*draft // drafts[i] is the draft of recut.Targets[i]; unchanged parts have none here
+	entries []*entry          // entries[i] is the old part of recut.Sources[i]
+	drafts  []*draft          // drafts[i] is the draft of recut.Targets[i]; unchanged parts have none here
+	history []trim.FormerPart // those of one video are the latest first
 }
 
 // plan checks an edit, and returns the Recut that carries it out, with its outcome.
@@ -101,6 +100,9 @@ func (s *Service) plan(ctx context.Context, stream *catalog.Video, mayManage Acc
 	// Estimate where the talks are in the sources, to find the unrecorded ones that a target may contain.
 	guess, err := v.guess(ctx, p.entries, nil)
 	if err != nil {
+		return nil, Preview{}, err
+	}
+	if p.history, err = s.Editor.HistoryOf(ctx, p.recut.Sources); err != nil {
 		return nil, Preview{}, err
 	}
 	p.assignVideos()
@@ -170,45 +172,18 @@ func (p *planner) addSource(ctx context.Context, e *entry) error {
 	return err
 }
 
-// assignVideos decides which target keeps each source's video, with its links and comments. Each
-// piece is a claim on its source's video. The claims are granted in order of rank, and a target
-// keeps at most one video.
-func (p *planner) assignVideos() {
-	type claim struct {
-		target, source int
-		rank           []time.Duration // compared element by element; the highest wins
-	}
-	weight := map[bool]time.Duration{true: 1} // lets a condition be part of a rank
-	var claims []claim
-	for i, t := range p.recut.Targets {
-		for _, piece := range t.Pieces {
-			e := p.entries[piece.Source]
-			start, end := e.source.Visible()
-			claims = append(claims, claim{target: i, source: piece.Source, rank: []time.Duration{
-				weight[e.Video == p.stream.UUID],                    // deleting a one-time stream's video would delete its sessions
-				weight[t.Talk != "" && t.Talk == e.Talk],            // the target has the video's talk
-				weight[!slices.Contains(p.refused, t.Talk)],         // it is not a break or an unrecorded talk
-				max(min(piece.End, end)-max(piece.Start, start), 0), // how much of the piece viewers see now
-				piece.End - piece.Start,                             // the piece's whole length
-			}})
-		}
-	}
-	slices.SortStableFunc(claims, func(a, b claim) int { return slices.Compare(b.rank, a.rank) })
-	kept := map[int]bool{}
-	for _, c := range claims {
-		if t := &p.recut.Targets[c.target]; t.Keeps == trim.NewVideo && !kept[c.source] {
-			t.Keeps, kept[c.source] = c.source, true
-		}
-	}
-}
-
 // label decides on a target's texts, and on what limits its audience.
 func (p *planner) label(index int, estimates []slot) error {
 	t, d := &p.recut.Targets[index], p.drafts[index]
 	isNew := t.Keeps == trim.NewVideo // otherwise Keeps is the index of the source whose video t keeps
 	talkChanges := isNew || p.entries[t.Keeps].Talk != t.Talk
 	if talkChanges {
-		t.Labels = p.textsOf(t)
+		p.setTexts(t)
+	}
+	if former, ok := p.findFormer(p.videoOf(t), p.undoneBy(t)); ok {
+		if err := t.RestoreTrim(former); err != nil {
+			return err
+		}
 	}
 	if d.Title != "" {
 		t.Name = &d.Title
@@ -261,8 +236,21 @@ func (p *planner) collectUnrecorded(index int, estimates []slot, becomesRefused 
 	return gainsUnrecorded
 }
 
-// textsOf returns the texts of a target that is new or has another talk.
-func (p *planner) textsOf(t *trim.Target) trim.Labels {
+// setTexts sets the texts of a target that has another video or talk than before. It gives back those that
+// the video last had for the talk. A joined video that comes back without a talk gets its last ones.
+func (p *planner) setTexts(t *trim.Target) {
+	former, ok := p.findFormer(p.videoOf(t), func(f trim.FormerPart) bool { return f.Talk == t.Talk })
+	if !ok && t.Undo.Returns != nil && t.Talk == "" {
+		former, ok = p.findFormer(p.videoOf(t), anyPart)
+	}
+	if ok {
+		t.RestoreTexts(former, p.recut.Sources)
+	} else {
+		t.Labels = p.defaultTexts(t)
+	}
+}
+
+func (p *planner) defaultTexts(t *trim.Target) trim.Labels {
 	if i := p.indexOf(t.Talk); i >= 0 {
 		talk := p.program[i]
 		description := talk.Description(p.stream.Name, p.stream.Description)
@@ -278,78 +266,4 @@ func (p *planner) textsOf(t *trim.Target) trim.Labels {
 		labels.Description = &p.stream.Description // instead of that talk's
 	}
 	return labels
-}
-
-func (p *planner) preview(ctx context.Context, all []draft, estimates []slot) (Preview, error) {
-	var parts []PlannedPart
-	var positions []int // for each target, its index in parts
-	for i := range all {
-		index := slices.Index(p.drafts, &all[i])
-		if index < 0 { // the draft is a part that stays as it is
-			same := p.describe(p.parts[all[i].pieces[0].Source], estimates)
-			parts = append(parts, PlannedPart{
-				Video: same.Video, Title: same.Title, Start: same.Start, End: same.End,
-				Talk: same.Talk, Privacy: same.Privacy, Unrecorded: same.Unrecorded,
-			})
-			continue
-		}
-		part, err := p.previewTarget(ctx, &p.recut.Targets[index])
-		if err != nil {
-			return Preview{}, err
-		}
-		parts, positions = append(parts, part), append(positions, i)
-	}
-	removed := []RemovedPart{}
-	for source, e := range p.entries {
-		if into := trim.JoinedInto(p.recut.Targets, source); into >= 0 {
-			removed = append(removed, RemovedPart{Video: e.Video, Title: e.Name, Into: positions[into]})
-		}
-	}
-	disk, bytes := p.Files.Disk(), p.recut.Bytes()
-	free := max(disk.Spare(), 0)
-	fits := bytes <= free
-	if disk.Err != nil {
-		fits = true // the free space is unknown, so let the copy find out
-	}
-	return Preview{Parts: parts, Removed: removed, Bytes: bytes, Free: free, Fits: fits}, nil
-}
-
-func (p *planner) previewTarget(ctx context.Context, t *trim.Target) (PlannedPart, error) {
-	start, end := t.Period(p.recut.Sources)
-	part := PlannedPart{
-		Start:      start,
-		End:        end,
-		Talk:       t.Talk,
-		Privacy:    int(catalog.Private),
-		Changed:    true,
-		Untrims:    t.Untrims(p.recut.Sources),
-		Unrecorded: append([]string{}, t.Unrecorded...),
-	}
-	if t.Keeps == trim.NewVideo {
-		part.Title = *t.Name
-		return part, nil
-	}
-	kept := p.entries[t.Keeps]
-	widens, err := p.widens(ctx, t)
-	part.Video, part.Title = kept.Video, *cmp.Or(t.Name, &kept.Name)
-	part.BecomesPrivate = kept.Privacy != catalog.Private && (t.Private || widens && !t.KeepAudience)
-	if !part.BecomesPrivate {
-		part.Privacy = int(kept.Privacy)
-	}
-	return part, err
-}
-
-// widens reports whether the video that a target keeps has viewers whom one of its sources excludes.
-// This is only for the preview. The Raft command decides it again, from the state at that time.
-func (p *planner) widens(ctx context.Context, t *trim.Target) (bool, error) {
-	viewers := map[int]catalog.Viewers{}
-	for _, piece := range t.Pieces {
-		e := p.entries[piece.Source]
-		hashes, err := p.Editor.Catalog.PasswordHashes(ctx, e.Video)
-		if err != nil {
-			return false, err
-		}
-		viewers[piece.Source] = catalog.Viewers{Privacy: e.Privacy, Passwords: hashes}
-	}
-	return slices.ContainsFunc(t.Pieces, func(piece trim.Piece) bool { return viewers[t.Keeps].Exceeds(viewers[piece.Source]) }), nil
 }

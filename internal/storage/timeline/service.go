@@ -27,7 +27,7 @@ const (
 	lockedMoved       = "moved"
 )
 
-// Service reads and edits timelines. All fields but Archive are required.
+// Service reads and edits timelines. All fields but Archive and Copies are required.
 type Service struct {
 	Editor   *trim.Editor
 	Talks    *talks.Store
@@ -36,6 +36,8 @@ type Service struct {
 	Files    *blob.Store
 	Now      func() time.Time
 	Archive  *aircheck.Archive
+	// Copies names the accounts on other servers at which viewers can watch a video.
+	Copies func(ctx context.Context, video string) ([]string, error)
 }
 
 // Access reports whether the user may manage a video.

@@ -56,6 +56,16 @@ type Part struct {
 	Publishable bool     `json:"publishable" doc:"It is a private replay of a talk that may be recorded. Unrecorded is empty, and the proposal finds no other talk in it."`
 
 	MayContainRefusedTalk bool `json:"mayContainRefusedTalk,omitempty" doc:"As for a video."`
+
+	Former []FormerPart `json:"former,omitempty" doc:"What its video and those that were joined into it were before edits."`
+}
+
+// FormerPart is a part as it was before an edit. An edit that asks for it again gives back its video,
+// texts and trim.
+type FormerPart struct {
+	Start time.Time `json:"start"`
+	End   time.Time `json:"end"`
+	Talk  string    `json:"talk"`
 }
 
 // Talk is an entry of the program.
@@ -90,7 +100,7 @@ type Edit struct {
 type WantedPart struct {
 	Start       time.Time `json:"start" rule:"required" doc:"It moves to the nearest keyframe, or to the nearest end of a part."`
 	End         time.Time `json:"end" rule:"required" doc:"It moves in the same way."`
-	Talk        string    `json:"talk" rule:"line,max=64" doc:"ID of a talk or break, or empty. A part whose talk changes gets its title, speakers and abstract."`
+	Talk        string    `json:"talk" rule:"line,max=64" doc:"ID of a talk or break, or empty. A part whose talk changes gets the texts that it had for that talk, or else the talk's."`
 	Title       string    `json:"title" rule:"line,max=120" doc:"Replaces the title that the part would get."`
 	KeepPrivacy bool      `json:"keepPrivacy" doc:"The owner publishes the media that this part's video gains, so the video does not become private."`
 }
@@ -99,6 +109,7 @@ type WantedPart struct {
 type Preview struct {
 	Parts   []PlannedPart `json:"parts" doc:"The wanted parts, and the rests of the parts that they cover partly, in order."`
 	Removed []RemovedPart `json:"removed" doc:"The videos that are joined into others."`
+	Copies  []HiddenCopy  `json:"copies" doc:"The copies on other servers that viewers can no longer watch."`
 	Bytes   int64         `json:"bytes" doc:"The extra disk space that is needed while the edit runs. It is free again afterwards."`
 	Free    int64         `json:"free" doc:"The bytes that an edit may use on the node that would run it."`
 	Fits    bool          `json:"fits"`
@@ -116,6 +127,8 @@ type PlannedPart struct {
 	BecomesPrivate bool      `json:"becomesPrivate" doc:"Its video is not private now, and would show media to people who cannot see it now. See keepPrivacy."`
 	Untrims        bool      `json:"untrims" doc:"It shows media that a trim hides now."`
 	Unrecorded     []string  `json:"unrecorded" doc:"As in Part."`
+	Returns        bool      `json:"returns" doc:"Its video was joined into another, and comes back."`
+	FormerTitle    string    `json:"formerTitle" doc:"The title that its video has now, if the edit changes that."`
 }
 
 // RemovedPart is a video that an edit joins into another. Its links and comments go there.
@@ -123,6 +136,16 @@ type RemovedPart struct {
 	Video string `json:"video" doc:"UUID."`
 	Title string `json:"title"`
 	Into  int    `json:"into" doc:"Index in parts."`
+
+	LosesAudience bool `json:"losesAudience" doc:"That part has a narrower privacy, so this video's viewers cannot watch it."`
+}
+
+// HiddenCopy is a published copy that no longer matches its video after an edit. It is private on
+// PeerTube, and removed from a WebDAV folder.
+type HiddenCopy struct {
+	Video   string `json:"video" doc:"UUID."`
+	Title   string `json:"title"`
+	Account string `json:"account" doc:"user@host"`
 }
 
 // States of an edit.

@@ -2,6 +2,7 @@ package trim
 
 import (
 	"fmt"
+	"math"
 	"regexp"
 	"slices"
 	"strconv"
@@ -12,6 +13,32 @@ import (
 // timestampLine matches the description lines that start with a timestamp. The catalog reads these
 // lines as chapters, and the watch page turns them into links.
 var timestampLine = regexp.MustCompile(`^(?:(\d{1,2}):)?(\d{1,2}):(\d{2})[ \t]+\S`)
+
+// baseDescription is a description as its owner last wrote it. Shifting its chapters, and not the current
+// ones, brings back those that a trim or a cut has removed. It is part of a Raft command.
+type baseDescription struct {
+	Text  string        `json:"text"`
+	Start time.Duration `json:"start"` // the time in the recording from which its chapters count
+	Limit time.Duration `json:"limit"` // if a timestamp reaches it, they are not chapters
+}
+
+// base returns the base of a video's description. The last two arguments are the durations of the trimmed
+// video and of the whole recording.
+func (t Trim) base(description string, trimmedLength, recordingLength time.Duration) baseDescription {
+	// After a cut, the chapters that went to another part lie beyond the recording.
+	for _, limit := range []time.Duration{recordingLength, math.MaxInt64} {
+		b := baseDescription{Text: t.description, Start: t.descriptionStart, Limit: limit}
+		if b.shown(t.Start, trimmedLength) == description {
+			return b
+		}
+	}
+	return baseDescription{Text: description, Start: t.Start, Limit: recordingLength} // edited since the last trim
+}
+
+// shown returns the description of a video that shows a range of the recording.
+func (b baseDescription) shown(start, length time.Duration) string {
+	return shiftChapters(b.Text, b.Start-start, length, b.Limit)
+}
 
 // parseTimestamp splits a chapter's line into its time and the text after it.
 func parseTimestamp(line string) (at time.Duration, rest string, ok bool) {

@@ -50,7 +50,7 @@ type setTrim struct {
 	Duration time.Duration `json:"duration"`
 
 	// The video's description is set to NewDescription only if it still equals OldDescription.
-	// BaseDescription and BaseStart are stored for Trim.baseDescription.
+	// BaseDescription and BaseStart are stored for Trim.base.
 	OldDescription  string        `json:"oldDescription"`
 	NewDescription  string        `json:"newDescription"`
 	BaseDescription string        `json:"baseDescription"`

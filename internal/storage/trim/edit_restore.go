@@ -33,6 +33,9 @@ type editedPart struct {
 	Room        string          `json:"room"`
 	Placement   talks.Placement `json:"placement"`
 	Joined      []string        `json:"joined"` // the videos that it has replaced
+
+	Places  []catalog.JoinedPlace `json:"places,omitempty"`  // of those videos
+	History []storedPart          `json:"history,omitempty"` // the oldest first
 }
 
 func (p *editedPart) session() string { return p.Media.Trim.Session }
@@ -86,7 +89,45 @@ func (c restoreEdits) Apply(tx *state.Tx) (any, error) {
 			return nil, err
 		}
 	}
+	for i := range c.Parts {
+		if err := c.Parts[i].restoreHistory(tx); err != nil {
+			return nil, err
+		}
+	}
 	return nil, nil
+}
+
+// restoreHistory lets later edits undo those that led to the part.
+func (p *editedPart) restoreHistory(tx *state.Tx) error {
+	migrated, err := state.HasTable(context.Background(), tx, historyTable)
+	if !migrated {
+		return err
+	}
+	video, err := catalog.VideoOfRecordingTx(tx, p.session())
+	if err != nil {
+		return catalog.IgnoreNotFound(err)
+	}
+	wasJoined, err := state.Value[bool](context.Background(), tx, "a joined video",
+		`SELECT ? IN (SELECT uuid FROM joined_video)`, video.UUID)
+	if err != nil {
+		return err
+	}
+	if wasJoined {
+		if err := returnVideo(tx, &video, video.ReplayDetails()); err != nil {
+			return err
+		}
+	}
+	for _, place := range p.Places {
+		if err := placeJoined(tx, place, &video); err != nil {
+			return err
+		}
+	}
+	for _, part := range p.History {
+		if err := part.store(tx, video.ID); err != nil {
+			return err
+		}
+	}
+	return nil
 }
 
 func (c recut) sourceIndex(session string) int {
@@ -151,15 +192,14 @@ func (a *recutting) addTarget(p *editedPart, moves []catalog.Replacement) error 
 			t.Keeps = source
 		}
 	}
-	var isKnown, isTaken bool
-	err := a.tx.QueryRow(`SELECT ?1 IN (SELECT session FROM recording) OR ?1 IN deleted_recording, ?2 IN (SELECT uuid FROM video)`,
-		p.session(), p.Media.Video).Scan(&isKnown, &isTaken)
+	isKnown, err := state.Value[bool](context.Background(), a.tx, "a part",
+		`SELECT ?1 IN (SELECT session FROM recording) OR ?1 IN deleted_recording`, p.session())
 	if err != nil {
 		return err
 	}
-	if isTaken { // as by a stream that became this replay after the backup
-		const version = 4
-		t.NewVideo = uuid.NewHash(sha256.New(), uuid.NameSpaceURL, []byte("shoal:part:"+p.session()), version).String()
+	// The UUID may be that of a stream which became this replay after the backup.
+	if t.NewVideo, err = unusedUUID(a.tx, t.NewVideo, p.session()); err != nil {
+		return err
 	}
 	if !isKnown && len(t.From) > 0 {
 		a.Targets = append(a.Targets, t)
@@ -188,4 +228,14 @@ func (c restoreEdits) removeSource(a *recutting, session string) error {
 	}
 	// The video was deleted, perhaps only for space. If a person did that, its published copies say so.
 	return catalog.FreeReplayTx(a.tx, v.UUID)
+}
+
+// unusedUUID returns wanted, or a UUID that is derived from a recording's session if a video has that one.
+func unusedUUID(tx *state.Tx, wanted, session string) (string, error) {
+	isTaken, err := state.Value[bool](context.Background(), tx, "a video", `SELECT ? IN (SELECT uuid FROM video)`, wanted)
+	if !isTaken {
+		return wanted, err
+	}
+	const version = 4
+	return uuid.NewHash(sha256.New(), uuid.NameSpaceURL, []byte("shoal:part:"+session), version).String(), nil
 }

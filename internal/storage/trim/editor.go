@@ -88,10 +88,8 @@ func (e *Editor) plan(ctx context.Context, v *catalog.Video, rec *recording.Reco
 		Session: session, Section: storedSection{next.Section, current.Gaps, current.Origin}.encode(), Start: next.Start, End: next.End,
 		Duration: view.Summary().Duration, OldDescription: v.Description,
 	}
-	// The base description is the one that the owner last wrote, when the trim began at BaseStart.
-	// Shifting its chapters, and not the current ones, brings back those that an earlier trim removed.
-	cmd.BaseDescription, cmd.BaseStart = current.baseDescription(v, recordingLength)
-	cmd.NewDescription = shiftChapters(cmd.BaseDescription, cmd.BaseStart-next.Start, cmd.Duration, recordingLength)
+	base := current.base(v.Description, v.Duration, recordingLength)
+	cmd.BaseDescription, cmd.BaseStart, cmd.NewDescription = base.Text, base.Start, base.shown(next.Start, cmd.Duration)
 	removesMedia := Change{cmd}.HidesMoreThan(current.Start, current.End)
 	if removesMedia && v.Recordings[0].HasVideo {
 		cmd.DropThumbnails, err = e.applyThumbnailChoice(ctx, v, request.KeepThumbnail)

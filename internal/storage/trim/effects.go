@@ -3,7 +3,7 @@ package trim
 import "shoal/internal/sys/effect"
 
 // These declarations say whether each command can take content away from viewers, and whether a node
-// may queue it without quorum. Only setTrim and recut may be queued.
+// may queue it without quorum. Only setTrim and the recuts may be queued.
 
 func (c *setTrim) Declare() effect.Declaration {
 	return effect.Declaration{Subject: effect.Trim, Withdraws: effect.Sometimes, Offline: &effect.Offline{

@@ -1,6 +1,7 @@
 package trim
 
 import (
+	"cmp"
 	"context"
 	"crypto/sha256"
 	"errors"
@@ -53,8 +54,10 @@ type Target struct {
 	Manual     bool     `json:"manual,omitempty"`
 	Labels
 
-	// FollowsUnrecorded removes the first live captions, which trail the speech of the part before.
+	// FollowsUnrecorded leaves the first live captions to the part before, whose speech they trail.
 	FollowsUnrecorded bool `json:"followsUnrecorded,omitempty"`
+
+	Undo Undo `json:"undo,omitzero"`
 }
 
 // Labels is what a Recut does to a video, apart from its media. It is part of a Raft command.
@@ -82,13 +85,32 @@ func (t *Target) Period(sources []*Source) (start, end time.Time) {
 	return sources[first.Source].StartAt(first.Start), sources[last.Source].EndAt(last.End)
 }
 
-// keptTrim reports whether the target keeps the trim at the start of its first source, and that at
-// the end of its last. A trim stays at its frame if that lies inside the piece.
-func (t *Target) keptTrim(sources []*Source) (start, end bool) {
+// trim returns the target's trim. That at the start of its first source and that at the end of its last
+// stay at their frames, if those lie inside the pieces. lastStart is the time at which the last piece
+// starts in the new recording, and matters only for End.
+func (t *Target) trim(sources []*Source, lastStart time.Duration) bounds {
+	var kept bounds
 	first, last := t.Pieces[0], t.Pieces[len(t.Pieces)-1]
-	trimStart := sources[first.Source].Trim.Section.From.Number
-	trimEnd := sources[last.Source].Trim.Section.To.Number
-	return first.From < trimStart && trimStart < first.To, last.From < trimEnd && trimEnd < last.To
+	if old := sources[first.Source].Trim; first.From < old.Section.From.Number && old.Section.From.Number < first.To {
+		kept.From, kept.Start = old.Section.From, old.Start-first.Start
+	}
+	if old := sources[last.Source].Trim; last.From < old.Section.To.Number && old.Section.To.Number < last.To {
+		kept.To, kept.End = old.Section.To, old.End-last.Start+lastStart
+	}
+	if t.Undo.Trim == nil {
+		return kept
+	}
+	restored := *t.Undo.Trim
+	if kept.From.Number != 0 {
+		restored.From, restored.Start = kept.From, kept.Start
+	}
+	if kept.To.Number != 0 {
+		restored.To, restored.End = kept.To, kept.End
+	}
+	if restored.To.Number != 0 && restored.To.Number <= restored.From.Number {
+		return kept // together they would leave nothing
+	}
+	return restored
 }
 
 // Untrims reports whether the target shows media that a trim hides.
@@ -101,14 +123,13 @@ func (t *Target) Untrims(sources []*Source) bool {
 	return false
 }
 
-// UntrimsPiece reports whether piece i reaches into what its source's trim hides, and the target does
-// not keep that trim.
+// UntrimsPiece reports whether piece i reaches into what its source's trim hides, and the target's does not.
 func (t *Target) UntrimsPiece(sources []*Source, i int) bool {
-	keepsStart, keepsEnd := t.keptTrim(sources)
-	p := t.Pieces[i]
+	p, own := t.Pieces[i], t.trim(sources, 0)
 	section := sources[p.Source].Trim.Section
-	showsStart := p.From < section.From.Number && !(i == 0 && keepsStart)
-	showsEnd := section.To.Number != 0 && section.To.Number < p.To && !(i == len(t.Pieces)-1 && keepsEnd)
+	from, to := max(p.From, own.From.Number), min(p.To, cmp.Or(own.To.Number, catalog.NoEndSegment))
+	showsStart := from < section.From.Number
+	showsEnd := section.To.Number != 0 && section.To.Number < to
 	return showsStart || showsEnd
 }
 
@@ -178,6 +199,8 @@ type order struct {
 	Move     *cutMove        `json:"move,omitempty"`
 	Bytes    int64           `json:"bytes"`
 	Attempts int             `json:"attempts"` // that a crash or a power cut has ended
+	// KeepsHistory means that every node knows recutV2, and hides held captions.
+	KeepsHistory bool `json:"keepsHistory,omitempty"`
 }
 
 // key identifies the request whose state a client polls.
@@ -202,11 +225,20 @@ func (e *Editor) Submit(ctx context.Context, r *Recut) error {
 }
 
 func (e *Editor) newOrder(ctx context.Context, r *Recut) (order, error) {
+	history, err := e.HistoryOf(ctx, r.Sources)
+	if err != nil {
+		return order{}, err
+	}
+	r.placeJoined(history)
 	o := order{Stream: r.Stream, Targets: r.Targets, Move: r.move, Bytes: r.Bytes()}
 	for range r.Targets {
 		o.Sessions = append(o.Sessions, uuid.NewString())
 	}
 	contents, err := e.contents(ctx)
+	if err != nil {
+		return o, err
+	}
+	o.KeepsHistory, err = state.Get(ctx, e.reader, func(q state.Querier) (bool, error) { return state.HasTable(ctx, q, historyTable) })
 	if err != nil {
 		return o, err
 	}
@@ -268,7 +300,7 @@ func (e *Editor) checkReady(ctx context.Context, o order) error {
 
 // proposeRecut proposes c. If some nodes are too old to apply it (state.ErrNotYet) and the edit only
 // moves a cut, it proposes older, which is the same edit in the form of an earlier release.
-func (e *Editor) proposeRecut(ctx context.Context, c recut, isMove bool, older moveCutV2) error {
+func (e *Editor) proposeRecut(ctx context.Context, c state.Command, isMove bool, older moveCutV2) error {
 	_, err := state.TableProposer(e.proposer, e.reader, talks.PartsTable).Propose(ctx, c)
 	if isMove && errors.Is(err, state.ErrNotYet) {
 		_, err = e.proposer.Propose(ctx, older)

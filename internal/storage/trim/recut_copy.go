@@ -69,7 +69,11 @@ func (s *Splitter) recut(ctx context.Context, o order) error {
 	copies := c.newRecordings(ctx)
 	defer s.Replicas.Wake()
 	err = s.createRecordings(ctx, copies, func() error {
-		err := s.proposeRecut(ctx, c.command, o.Move != nil, c.olderCommand())
+		var command state.Command = c.command
+		if o.KeepsHistory {
+			command = c.withHistory()
+		}
+		err := s.proposeRecut(ctx, command, o.Move != nil, c.olderCommand())
 		if err != nil && s.isCommitted(context.WithoutCancel(ctx), o) {
 			return nil // only the reply was lost
 		}
@@ -176,6 +180,13 @@ func newRecut(o order, sources []*Source) recut {
 		for _, p := range t.Pieces {
 			target.From = append(target.From, p.Source)
 		}
+		if t.Undo.Returns != nil {
+			target.NewVideo = t.Undo.Returns.Video
+		}
+		if t.Undo.Base != nil && !t.IsCopied() {
+			source := sources[t.Pieces[0].Source]
+			target.Description = new(t.Undo.Base.shown(source.Trim.Start, source.Video.Duration))
+		}
 		c.Targets = append(c.Targets, target)
 	}
 	for source := range sources {
@@ -243,6 +254,9 @@ func (c *copier) write(ctx context.Context, index int, dir string) error {
 	}
 	media, err := c.describe(ctx, t, dir, session)
 	result.Media = &media
+	if t.Undo.Base != nil {
+		result.Description = &media.Trim.NewDescription
+	}
 	return err
 }
 
@@ -317,35 +331,29 @@ func (c *copier) pieceStarts(t *Target, rec *recording.Recording) ([]time.Durati
 // carryTrim returns the trim of a target's new recording, with the description's chapters at their frames.
 // starts has the time at which each piece starts in that recording.
 func (c *copier) carryTrim(t *Target, rec *recording.Recording, starts []time.Duration) (trim setTrim, err error) {
-	var section recording.Section
-	keepsStart, keepsEnd := t.keptTrim(c.sources)
-	if first := t.Pieces[0]; keepsStart {
-		old := c.sources[first.Source].Trim
-		section.From, trim.Start = old.Section.From, old.Start-first.Start
-	}
-	if last := t.Pieces[len(t.Pieces)-1]; keepsEnd {
-		old := c.sources[last.Source].Trim
-		section.To, trim.End = old.Section.To, old.End-last.Start+starts[len(starts)-1]
-	}
+	ends := t.trim(c.sources, starts[len(starts)-1])
+	section := recording.Section{From: ends.From, To: ends.To}
 	view, err := rec.Section(section)
 	if err != nil {
 		return trim, err
 	}
-	trim.Section, trim.Duration, trim.BaseStart = storedSection{Section: section}.encode(), view.Summary().Duration, trim.Start
+	trim = setTrim{Section: storedSection{Section: section}.encode(), Start: ends.Start, End: ends.End, Duration: view.Summary().Duration}
 
-	// The description comes from the kept video, or else from the first source. Its chapters count
-	// from that source's trim, so shift them to count from the new one.
+	// The description comes from the kept video, or else from the first source.
 	keptPiece := slices.IndexFunc(t.Pieces, func(p Piece) bool { return p.Source == t.Keeps })
-	own := max(keptPiece, 0) // the piece whose source has the description
+	own := max(keptPiece, 0)
 	source := c.sources[t.Pieces[own].Source]
-	oldTrimStart := source.Trim.Start - t.Pieces[own].Start + starts[own] // as a time in the new recording
-	shift := oldTrimStart - trim.Start
 	trim.OldDescription = source.Video.Description
-	trim.NewDescription = shiftChapters(trim.OldDescription, shift, trim.Duration, source.Duration)
 	if t.Description != nil {
-		trim.NewDescription = *t.Description
+		trim.NewDescription, trim.BaseDescription, trim.BaseStart = *t.Description, *t.Description, trim.Start
+		return trim, nil
 	}
-	trim.BaseDescription = trim.NewDescription
+	base := source.Trim.base(trim.OldDescription, source.Video.Duration, source.Duration)
+	base.Start += starts[own] - t.Pieces[own].Start
+	if t.Undo.Base != nil {
+		base = *t.Undo.Base
+	}
+	trim.NewDescription, trim.BaseDescription, trim.BaseStart = base.shown(trim.Start, trim.Duration), base.Text, base.Start
 	return trim, nil
 }
 

@@ -208,12 +208,15 @@ func (a *recutting) joinVideo(from *catalog.Video, session string) error {
 	if err != nil {
 		return err
 	}
+	if err := noteReferences(a.tx, from, into.ID); err != nil {
+		return err
+	}
 	if err := comments.MoveTx(a.tx, from.UUID, into.UUID); err != nil {
 		return err
 	}
 	// Move the short links. One that works at any privacy keeps that right only if both videos have
 	// the same privacy. Otherwise it could open a video that its holders were not given.
-	err = a.execIfTable("short_link", `UPDATE short_link SET video_id = ?, any_privacy = any_privacy AND ? WHERE video_id = ?`,
+	err = execIfTable(a.tx, "short_link", `UPDATE short_link SET video_id = ?, any_privacy = any_privacy AND ? WHERE video_id = ?`,
 		into.ID, from.Privacy == into.Privacy, from.ID)
 	if err != nil {
 		return err
@@ -222,19 +225,11 @@ func (a *recutting) joinVideo(from *catalog.Video, session string) error {
 	// apply. A playlist reveals its videos' links, so an unlisted target takes only the entries
 	// of an unlisted video.
 	mayBeListed := into.Privacy != catalog.Unlisted || from.Privacy == catalog.Unlisted
-	err = a.execIfTable("playlist_video", `UPDATE playlist_video SET video = ?1, start = NULL, stop = NULL
+	err = execIfTable(a.tx, "playlist_video", `UPDATE playlist_video SET video = ?1, start = NULL, stop = NULL
 		WHERE video = ?2 AND playlist NOT IN (SELECT playlist FROM playlist_video WHERE video = ?1) AND ?3`,
 		into.ID, from.ID, mayBeListed)
 	if err != nil {
 		return err
 	}
 	return catalog.JoinReplayTx(a.tx, from, &into)
-}
-
-func (a *recutting) execIfTable(table, statement string, args ...any) error {
-	exists, err := state.HasTable(context.Background(), a.tx, table)
-	if exists {
-		_, err = a.tx.Exec(statement, args...)
-	}
-	return err
 }

@@ -82,6 +82,69 @@ func recutScript(t *testing.T, db *fsmtest.State) {
 	}
 }
 
+func TestCorpusOfHistory(t *testing.T) {
+	register := func(reg *state.Registry) {
+		registerWithRecuts(reg)
+		RegisterHistory(reg)
+	}
+	fsmtest.CorpusOf(t, "testdata/history", *update, register, RegisterHistory, fsmtest.Script{Name: "undo-12", Run: undoScript})
+}
+
+// undoScript joins two public replays, and splits them again.
+func undoScript(t *testing.T, db *fsmtest.State) {
+	const first, second = "00000000-0000-4000-8000-000000000001", "00000000-0000-4000-8000-000000000002"
+	apply := func(c state.Command) {
+		t.Helper()
+		_, err := db.Propose(t.Context(), c)
+		assert.NoError(t, err)
+	}
+	source := func(video, session string) recutSource {
+		version, err := state.Get(t.Context(), db, func(q state.Querier) (string, error) { return sourceVersion(t.Context(), q, session) })
+		assert.NoError(t, err)
+		return recutSource{Video: video, Session: session, Version: version, Privacy: catalog.Public}
+	}
+	target := func(session string, keeps int, from ...string) recutTarget {
+		result := recutTarget{
+			Keeps: keeps, NewVideo: second, Placement: talks.Placement{Session: "s1", Manual: true},
+			Media: &movedReplay{Trim: setTrim{Session: session, Section: "{}", Duration: 100}, Duration: 100},
+		}
+		for i, old := range from {
+			result.From = append(result.From, i)
+			result.Replacements = append(result.Replacements, catalog.Replacement{Session: old, Successor: session})
+		}
+		return result
+	}
+	apply(catalogtest.User(1, "alice"))
+	apply(catalogtest.Video(1, first, 1))
+	apply(catalogtest.Video(2, second, 1))
+	apply(catalogtest.SQLCommand{SQL: `INSERT INTO recording SELECT 's' || id, id, 1, 0, 0, 100, 0, 0, 0, 0, 1, 1 FROM video;
+		INSERT INTO session SELECT id, 's' || id, 1, 0, 1, 1, 1, uuid, '' FROM video;
+		REPLACE INTO counter VALUES ('video', 2)`})
+
+	joined := target("n1", 0, "s1", "s2")
+	joined.Joins = []int{1}
+	apply(recutV2{
+		recut:  recut{Sources: []recutSource{source(first, "s1"), source(second, "s2")}, Targets: []recutTarget{joined}},
+		Places: []place{{Session: "s1", Length: 100}, {Session: "s2", Length: 100}},
+		Undos:  []targetUndo{{Joined: []catalog.JoinedPlace{{Video: second, Start: 100, End: 200}}}},
+	})
+	returned := ReturnedVideo{Video: second, ReplayDetails: catalog.ReplayDetails{Privacy: catalog.Public, Language: "fr", Comments: 1}}
+	halves := []recutTarget{target("n2", 0, "n1"), target("n3", NewVideo, "n1")}
+	split := recutV2{
+		recut:  recut{Sources: []recutSource{source(first, "n1")}, Targets: halves},
+		Places: []place{{Session: "s1", Length: 200}},
+		Undos:  []targetUndo{{}, {Returns: &returned}},
+	}
+	apply(split)
+	apply(split) // as when a board has queued it after a lost reply
+
+	v, err := catalog.New(db, db).VideoOfRecording(t.Context(), "n3")
+	assert.NoError(t, err)
+	if v.UUID != second || v.Privacy != catalog.Public || v.Language != "fr" {
+		t.Errorf("got %+v, want the second video back", v)
+	}
+}
+
 func TestCopyRestsForStreams(t *testing.T) {
 	s := newSite(t, fsmtest.New(t, registerSite))
 	n := s.start("a", t.TempDir())

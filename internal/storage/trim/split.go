@@ -162,7 +162,8 @@ func planSplit(v *catalog.Video, rec *recording.Recording, current Trim) (cmd sp
 	if source.points, source.length, err = untrimmed.CutPoints(); err != nil {
 		return cmd, fmt.Errorf("read cut points: %w", err)
 	}
-	source.description, source.descriptionStart = current.baseDescription(v, source.length)
+	base := current.base(v.Description, v.Duration, source.length)
+	source.description, source.descriptionStart = base.Text, base.Start
 
 	keptTimeline, err := source.timelineOf(kept)
 	if err != nil {

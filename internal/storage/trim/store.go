@@ -53,16 +53,6 @@ func (s storedSection) encode() string {
 	return string(b)
 }
 
-// baseDescription returns the description as the video's owner last wrote it, before a trim shifted
-// its chapters. It also returns the trim's Start at that time. The last argument is the duration of
-// the whole recording.
-func (t Trim) baseDescription(v *catalog.Video, recordingLength time.Duration) (string, time.Duration) {
-	if shiftChapters(t.description, t.descriptionStart-t.Start, v.Duration, recordingLength) != v.Description {
-		return v.Description, t.Start // edited since the last trim
-	}
-	return t.description, t.descriptionStart
-}
-
 // Length returns End - Start, or 0 if the end is not trimmed.
 func (t Trim) Length() time.Duration { return max(t.End-t.Start, 0) }
 

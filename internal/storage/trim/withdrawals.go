@@ -4,6 +4,7 @@ import (
 	"context"
 	"encoding/json"
 	"errors"
+	"slices"
 
 	"shoal/cluster/state"
 	"shoal/internal/catalog"
@@ -11,9 +12,9 @@ import (
 	"shoal/internal/event/talks"
 )
 
-// maxListedCaptions limits the bytes of captions in a list, which is written again after every
-// withdrawal. The latest edits come first. It also keeps restoreEdits within the size of a command.
-const maxListedCaptions = 2 << 20
+// These limit the bytes of captions and of former parts in a list, which is written again after every
+// withdrawal. The latest edits come first. They also keep restoreEdits within the size of a command.
+const maxListedCaptions, maxListedHistory = 2 << 20, 512 << 10
 
 // Withdrawals declares that edits of a timeline survive the restore of an older backup. The kind must
 // be applied after the catalog's, because a new part copies the details of its source.
@@ -105,6 +106,7 @@ func readEditedParts(ctx context.Context, q state.Querier) ([]editedPart, error)
 	parts, err := state.List(ctx, q, "edited replays", scanEditedPart, `SELECT v.uuid, v.name, v.description,
 			r.session, r.duration, r.bytes, r.width, r.height, r.rate, r.has_video, r.has_audio,
 			coalesce(t.section, '{}'), coalesce(t.start_at, 0), coalesce(t.end_at, 0), v.duration,
+			coalesce(t.description, ''), coalesce(t.description_start, 0),
 			coalesce((SELECT room FROM talk_replay WHERE video_id = v.id), ''),
 			coalesce((SELECT placement FROM replay_part WHERE recording = r.session), '{}'),
 			(SELECT json_group_array(uuid ORDER BY uuid) FROM joined_video WHERE video_id = v.id)
@@ -131,7 +133,38 @@ func readEditedParts(ctx context.Context, q state.Querier) ([]editedPart, error)
 			return nil, err
 		}
 	}
-	return parts, nil
+	return parts, addHistory(ctx, q, parts)
+}
+
+// addHistory adds the former parts and the places of the joined videos.
+func addHistory(ctx context.Context, q state.Querier, parts []editedPart) error {
+	migrated, err := state.HasTable(ctx, q, historyTable)
+	if !migrated {
+		return err
+	}
+	room := maxListedHistory
+	for i := range parts {
+		p := &parts[i]
+		if p.Places, err = catalog.JoinedPlaces(ctx, q, p.Media.Video); err != nil {
+			return err
+		}
+		err := state.Each(ctx, q, "former parts", func(row state.Row) error {
+			var text []byte
+			if err := row.Scan(&text); err != nil {
+				return err
+			}
+			room -= len(text)
+			if room < 0 {
+				return nil
+			}
+			p.History = slices.Insert(p.History, 0, storedPart{})
+			return json.Unmarshal(text, &p.History[0])
+		}, `SELECT part FROM former_part WHERE holder = (SELECT id FROM video WHERE uuid = ?) ORDER BY id DESC`, p.Media.Video)
+		if err != nil {
+			return err
+		}
+	}
+	return nil
 }
 
 func scanEditedPart(row state.Row) (p editedPart, err error) {
@@ -139,11 +172,11 @@ func scanEditedPart(row state.Row) (p editedPart, err error) {
 	var placement, joined []byte
 	err = row.Scan(&media.Video, &p.Name, &p.Description,
 		&trim.Session, &media.Duration, &media.Bytes, &tracks.Width, &tracks.Height, &tracks.Rate, &tracks.Video, &tracks.Audio,
-		&trim.Section, &trim.Start, &trim.End, &trim.Duration, &p.Room, &placement, &joined)
+		&trim.Section, &trim.Start, &trim.End, &trim.Duration, &trim.BaseDescription, &trim.BaseStart,
+		&p.Room, &placement, &joined)
 	if err != nil {
 		return p, err
 	}
-	trim.BaseDescription, trim.BaseStart = p.Description, trim.Start
 	err = errors.Join(json.Unmarshal(placement, &p.Placement), json.Unmarshal(joined, &p.Joined))
 	return p, err
 }

@@ -8,7 +8,6 @@ import { whileSeen } from "../pages/common.ts";
 import { trackUnsaved } from "../parts/unsaved.ts";
 import type { Draft } from "./draft.ts";
 import { contains, periodOf } from "./periods.ts";
-import { review } from "./review.ts";
 
 const pollInterval = 1000; // ms
 
@@ -87,6 +86,7 @@ export class ApplyBar {
       this.report("timeline.noRoom", { needed: bytes(preview.bytes), free: bytes(preview.free) });
       return;
     }
+    const { review } = await import("./review.ts");
     hush(this.outcome);
     const kept = await review(preview);
     if (!kept) return;

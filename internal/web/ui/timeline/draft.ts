@@ -51,6 +51,11 @@ export class Draft extends EventTarget {
     return this.timeline.parts.filter((part) => overlaps(periodOf(part), period));
   }
 
+  /** Returns what the stored parts in a period were before earlier edits. */
+  formerIn(period: Period): Piece[] {
+    return this.partsIn(period).flatMap((part) => (part.former ?? []).map(pieceOf));
+  }
+
   /** Returns the stored part that a piece equals. */
   partOf(piece: Piece): Part | undefined {
     return this.timeline.parts[this.stored.findIndex((part) => isSame(part, piece))];

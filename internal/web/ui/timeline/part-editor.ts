@@ -173,7 +173,7 @@ export class PartEditor {
     const point = closestPoint(await cutPoints(draft.partsIn(piece), piece), at);
     const index = draft.pieces.indexOf(piece);
     if (point === undefined || index < 0) return this.report("timeline.split.outside");
-    draft.edit(split(draft.pieces, index, point), index + 1);
+    draft.edit(split(draft.pieces, index, point, draft.formerIn(piece)), index + 1);
     this.player.seek(point);
     this.report("timeline.split.done", point);
   }

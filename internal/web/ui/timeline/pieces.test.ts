@@ -19,6 +19,12 @@ test("joining the halves of a split changes nothing", () => {
   assert.deepEqual(changesOf(join(split(stored, 0, 40), 1, "a"), stored), []);
 });
 
+test("splitting a joined part gives its halves their former talks", () => {
+  const former = [piece(0, 50), piece(50, 200, "a")];
+  assert.deepEqual(split([piece(0, 200, "a")], 0, 52, former), [piece(0, 52), piece(52, 200, "a")]);
+  assert.deepEqual(split([piece(0, 200, "a")], 0, 150, former), [piece(0, 150, "a"), piece(150, 200)]);
+});
+
 test("a step reaches the next point, also across a gap", () => {
   const points = [0, 2000, 4000, 900_000];
   assert.equal(pointToward(points, 2000, 2001), 4000);

@@ -29,17 +29,20 @@ export function overlay(stored: Piece[], changes: Piece[]): Piece[] {
   return [...rests, ...changes].sort((a, b) => a.start - b.start);
 }
 
-/** The earlier half keeps the talk. */
-export function split(pieces: Piece[], index: number, time: number): Piece[] {
+/**
+ * A half that is like one of the former parts gets its talk, so that a split undoes a join. Otherwise the
+ * earlier half keeps the talk.
+ */
+export function split(pieces: Piece[], index: number, time: number, former: Piece[] = []): Piece[] {
+  const named = (half: Piece): Piece => ({ ...half, talk: (former.find((part) => isLike(part, half)) ?? half).talk });
   return pieces.flatMap((piece, i) =>
-    i === index
-      ? [
-          { ...piece, end: time },
-          { start: time, end: piece.end, talk: "" },
-        ]
-      : [piece],
+    i === index ? [named({ ...piece, end: time }), named({ start: time, end: piece.end, talk: "" })] : [piece],
   );
 }
+
+/** Reports whether both ends are within a tenth of the first period's length. */
+const isLike = (a: Period, b: Period) =>
+  Math.max(Math.abs(a.start - b.start), Math.abs(a.end - b.end)) <= (a.end - a.start) / 10;
 
 /** Joins a piece to the previous one. */
 export function join(pieces: Piece[], index: number, talk: string): Piece[] {
