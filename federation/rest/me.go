@@ -121,7 +121,7 @@ type myVideosQuery struct {
 
 	PrivacyOneOf []int64 `json:"privacyOneOf" rule:"max=5" enum:"1,2,3,4,5"`
 
-	ExceptTracks          bool `json:"exceptTracks" doc:"Leave out private audio uploads, which /api/v1/shoal/tracks lists."`
+	ExceptTracks          bool `json:"exceptTracks" doc:"Leave out private audio uploads without an original publication date, which /api/v1/shoal/tracks lists."`
 	IncludeCollaborations bool `json:"includeCollaborations" doc:"Include the channels in whose crew you are."`
 }
 

@@ -72,7 +72,7 @@ type VideoFilter struct {
 	Languages  []string
 	UUIDs      []string
 	Except     []int64 // IDs of videos to omit
-	// ExceptTracks omits private uploads without video, which the music library lists.
+	// ExceptTracks omits private uploads without video, which the music library lists, except episodes.
 	ExceptTracks bool
 	// Published and Original filter by publication date and by original publication date.
 	Published, Original TimeRange

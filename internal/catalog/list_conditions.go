@@ -92,7 +92,8 @@ func (l *lister) buildConditions(listScope scope) (extra conditions, ok bool, er
 
 // omitTracks applies VideoFilter.ExceptTracks: it omits the private uploads that have no video,
 // which are the tracks of the music library. A recording that was recovered from disk is stored as
-// an upload too, but may be a broadcast, so it stays in the list.
+// an upload too, but may be a broadcast, so it stays in the list. So does an episode, which has
+// the date of its broadcast.
 func (l *lister) omitTracks(extra *conditions) error {
 	if !l.filter.ExceptTracks {
 		return nil
@@ -105,7 +106,7 @@ func (l *lister) omitTracks(extra *conditions) error {
 		track += ` AND u.session NOT IN (SELECT session FROM untracked_session)`
 	}
 	// v.class / 256 is the video's privacy (see tables).
-	extra.where += ` AND NOT (v.class / 256 = ? AND EXISTS (` + track + `))`
+	extra.where += ` AND NOT (v.class / 256 = ? AND v.original = 0 AND EXISTS (` + track + `))`
 	extra.args = append(extra.args, Private)
 	return err
 }

@@ -18,7 +18,8 @@ type filter struct {
 	sort     string // artist, title, album, duration or createdAt; "-" in front reverses it
 }
 
-// noPlaylist selects the tracks that are in none of their owner's playlists.
+// noPlaylist selects the tracks that are in none of their owner's playlists, except episodes. Owners
+// clear that list to delete unused music. An episode is an upload that has the date of its broadcast.
 const noPlaylist = -1
 
 // match is a track with its sort keys. Matches are compared by text, then by number, then by ID.
@@ -68,7 +69,7 @@ func (s *Store) search(ctx context.Context, f filter) (ids []int64, total time.D
 			FROM recording r`+audioUploads+joinTags+` WHERE r.account_id = ?1 AND CASE
 				WHEN ?2 = 0 THEN 1
 				WHEN ?2 > 0 THEN r.video_id IN (SELECT video FROM playlist_video WHERE playlist = ?2)
-				ELSE r.video_id NOT IN (SELECT e.video FROM playlist p JOIN playlist_video e ON e.playlist = p.id
+				ELSE v.original = 0 AND r.video_id NOT IN (SELECT e.video FROM playlist p JOIN playlist_video e ON e.playlist = p.id
 					WHERE p.account = ?1) END`,
 			f.account, f.playlist)
 	})
