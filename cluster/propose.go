@@ -95,6 +95,9 @@ func (n *Node) propose(ctx context.Context, c state.Command) (any, error) {
 	}
 	var v any
 	err = n.withStallTimeout(ctx, func(ctx context.Context) (err error) {
+		if err := n.checkLosses(ctx, precondition.Unwrap(c)); err != nil {
+			return err
+		}
 		switch {
 		case n.link != nil && !n.isOnlyMember():
 			v, err = n.proposeToLeader(ctx, data)

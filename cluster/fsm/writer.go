@@ -13,6 +13,8 @@ import (
 
 	"modernc.org/sqlite"
 	sqlite3 "modernc.org/sqlite/lib"
+
+	"shoal/cluster/state"
 )
 
 // Connection settings. Small computers have little memory, so caches are small (a negative cache_size
@@ -91,7 +93,8 @@ type writer struct {
 	layout      layout   // the tables and columns that the checksum covers
 	rowSum      stateSum // the checksum: the sum of all rows' hashes
 	permissions permissions
-	err         error // the pre-update hook's first error
+	err         error              // the pre-update hook's first error
+	changes     *state.ChangedRows // set while a command is tried
 
 	hasher               hasher
 	oldValues, newValues []any // reusable buffers for a row's values before and after a change
@@ -151,6 +154,9 @@ func (w *writer) onPreUpdate(d sqlite.SQLitePreUpdateData) {
 	t := w.layout[d.TableName]
 	if t == nil || d.DatabaseName != "main" {
 		return
+	}
+	if w.changes != nil {
+		w.recordChange(&d)
 	}
 	w.err = w.updateSum(t, &d)
 }

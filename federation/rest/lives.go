@@ -14,6 +14,7 @@ import (
 	"shoal/internal/catalog"
 	"shoal/internal/catalog/auth"
 	"shoal/internal/media"
+	"shoal/internal/sys/effect/loss"
 )
 
 // liveOperations lists PeerTube's routes for live streams. PeerTube calls a stream a "live", and
@@ -83,7 +84,7 @@ func (a *API) postLive(c *call, _ *None, b *shape.NewLive) (shape.CreatedVideo, 
 	if err != nil && wasCreated {
 		// The stream was created, but saving its rehearsal and schedule settings failed. Delete the
 		// stream, because it would otherwise publish media that was meant as a private rehearsal.
-		return shape.CreatedVideo{}, errors.Join(err, a.endAndDelete(context.WithoutCancel(c.Context()), &v))
+		return shape.CreatedVideo{}, errors.Join(err, a.endAndDelete(loss.Without(context.WithoutCancel(c.Context())), &v))
 	} else if err != nil {
 		// No stream was created, so delete the thumbnail that was stored for it.
 		a.removeFiles(catalog.Removed{Videos: []string{details.UUID}})

@@ -14,6 +14,7 @@ import (
 	"shoal/internal/api"
 	"shoal/internal/catalog"
 	"shoal/internal/catalog/auth"
+	"shoal/internal/sys/effect/loss"
 )
 
 // Moderator holds the dependencies of the moderation endpoints.
@@ -204,17 +205,24 @@ func (a *API) purgeLocalUser(c *call, ctx context.Context, account *catalog.Acco
 		return 0, api.CodeErrorf(http.StatusForbidden, codePurgeForbidden,
 			"You cannot purge your own account, and only administrators can purge moderators or other administrators.")
 	}
-	if b.Block {
-		if _, err := a.blockUser(c, nil, &shape.Block{Reason: b.Reason}); err != nil {
-			return 0, err
-		}
-	}
 	f := catalog.VideoFilter{
 		Viewer:  catalog.Viewer{UserID: account.UserID, LoggedIn: true},
 		OwnedBy: account.UserID,
 		States:  allStates(),
 		Count:   100,
 	}
+	// Like a DELETE, a purge needs a confirmation only from a client that asks for the list.
+	if c.Request.Header.Get(api.HeaderConfirm) != "" {
+		if err := a.confirmPurge(ctx, f); err != nil {
+			return 0, err
+		}
+	}
+	if b.Block {
+		if _, err := a.blockUser(c, nil, &shape.Block{Reason: b.Reason}); err != nil {
+			return 0, err
+		}
+	}
+	ctx = loss.Without(ctx) // the request names all of them
 	for {
 		// Deleted videos leave the list, so each query returns the next ones at the same offset.
 		page, _, err := a.catalog.Videos(ctx, f)
@@ -233,6 +241,28 @@ func (a *API) purgeLocalUser(c *call, ctx context.Context, account *catalog.Acco
 				return deletedCount, err
 			}
 			deletedCount++
+		}
+	}
+}
+
+// confirmPurge fails unless the request has confirmed the loss of the videos that match a filter.
+func (a *API) confirmPurge(ctx context.Context, f catalog.VideoFilter) error {
+	var items []loss.Item
+	for ; ; f.Start += f.Count {
+		page, _, err := a.catalog.Videos(ctx, f)
+		if err != nil {
+			return err
+		}
+		if len(page) == 0 {
+			return loss.Confirm(ctx, items, nil)
+		}
+		for _, v := range page {
+			switch {
+			case !v.IsLive:
+				items = append(items, loss.Item{Kind: loss.Video, ID: v.UUID, Name: v.Name})
+			case v.Live == nil || !v.Live.Declared:
+				items = append(items, loss.Item{Kind: loss.Stream, ID: v.UUID, Name: v.Name})
+			}
 		}
 	}
 }

@@ -6,12 +6,17 @@ import (
 
 	"shoal/internal/catalog"
 	"shoal/internal/catalog/grants"
+	"shoal/internal/sys/effect/loss"
 )
 
 // UseGrants sets the registry of grants. A grant is access that works without a login, such as a
 // secret link that a user could read, or a restream address that the user entered. The API revokes
 // grants when their user loses access. UseGrants must be called before the first request.
 func (a *API) UseGrants(r *grants.Registry) { a.grants = r }
+
+// UseInventories makes changes that remove something from the inventories need a confirmation. It must
+// be called before the first request.
+func (a *API) UseInventories(all ...loss.Inventory) { a.server.Inventories = all }
 
 // crewRevoker exists only for the signature of UseCrewRevoker.
 type crewRevoker interface {

@@ -1,6 +1,7 @@
 package rest
 
 import (
+	"context"
 	"errors"
 	"net/http"
 
@@ -12,6 +13,7 @@ import (
 	"shoal/internal/catalog/grants"
 	"shoal/internal/catalog/grants/access"
 	"shoal/internal/catalog/playlists"
+	"shoal/internal/sys/effect/loss"
 )
 
 // This file serves user management. c.User is the caller, and c.TargetUser is the user that the
@@ -223,6 +225,13 @@ func (a *API) deleteUser(c *call, _ *None, _ *None) (None, error) {
 	}
 	ctx, cancel := c.detachedContext()
 	defer cancel()
+	ctx, err := loss.CheckAhead(ctx, func(ctx context.Context) error {
+		_, err := a.catalog.DeleteUser(ctx, c.TargetUser.ID)
+		return err
+	})
+	if err != nil {
+		return None{}, err
+	}
 	memberships, err := a.catalog.Memberships(ctx, c.TargetUser.ID)
 	if err != nil {
 		return None{}, err

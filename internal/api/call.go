@@ -7,6 +7,7 @@ import (
 	"crypto/sha256"
 	"encoding/base64"
 	"encoding/json"
+	"errors"
 	"fmt"
 	"net/http"
 	"strconv"
@@ -16,6 +17,7 @@ import (
 	"shoal/cluster/state"
 	"shoal/internal/catalog"
 	"shoal/internal/catalog/auth"
+	"shoal/internal/sys/effect/loss"
 )
 
 // Call holds the state of one API request.
@@ -94,7 +96,17 @@ func (s *Server) serve(op *Operation, w http.ResponseWriter, r *http.Request, us
 		}
 		defer release()
 	}
-	return op.Run(c)
+	// An invoked operation is a part of the request that has invoked it.
+	if c.User == nil || user != nil {
+		return op.Run(c)
+	}
+	release := c.requireConfirmation()
+	defer release()
+	err = op.Run(c)
+	if unconfirmed, ok := errors.AsType[*loss.Error](err); ok {
+		return c.describeLosses(unconfirmed)
+	}
+	return err
 }
 
 // admit identifies the caller, checks their access, and loads the operation's Subject.

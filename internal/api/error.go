@@ -30,7 +30,9 @@ type Error struct {
 	Fields     schema.FieldErrors
 	Location   string        // where the invalid Fields are: "body" or "query"
 	RetryAfter time.Duration // sent as the Retry-After header if positive
-	Cause      error         // for the log
+	Losses     []Loss        // see Problem
+	Confirm    string
+	Cause      error // for the log
 }
 
 // Error returns the text for the log, which includes the cause.
@@ -158,6 +160,7 @@ func unavailableDetail(err error) string {
 func (e *Error) Problem() Problem {
 	p := Problem{
 		Type: "about:blank", Title: http.StatusText(e.Status), Status: e.Status, Detail: e.Detail, Error: e.Detail, Code: e.Code,
+		Losses: e.Losses, Confirm: e.Confirm,
 	}
 	if e.Code != "" {
 		p.Type = errorDocsURL + e.Code

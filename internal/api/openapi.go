@@ -34,7 +34,9 @@ func OpenAPIDocument(ops []Operation, version string) ([]byte, error) {
 			"title":   "Shoal",
 			"version": version,
 			"description": "Shoal's REST API: PeerTube-compatible endpoints, plus Shoal's own under /api/v1/shoal. " +
-				"Moderators and administrators can also use endpoints that are restricted to a resource's owner.",
+				"Moderators and administrators can also use endpoints that are restricted to a resource's owner. " +
+				"A change that destroys more than it names fails with 409 and a list of losses. " +
+				"To confirm it, repeat it with the header Shoal-Confirm set to the reply's confirm, or with force=true in the query.",
 			"license": schema.Object{"name": "AGPL-3.0-or-later", "identifier": "AGPL-3.0-or-later"},
 		},
 		"servers": []any{schema.Object{"url": "/"}},

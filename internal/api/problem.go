@@ -13,6 +13,9 @@ type Problem struct {
 	Reason string `json:"reason,omitempty" doc:"no_quorum if the code is unavailable because the node is cut off from its cluster."`
 	// InvalidParams holds the validation errors of a query or body, by field.
 	InvalidParams map[string]InvalidParam `json:"invalid-params,omitempty"`
+
+	Losses  []Loss `json:"losses,omitempty" doc:"What the change would destroy, if that needs a confirmation."`
+	Confirm string `json:"confirm,omitempty" doc:"The value of the header Shoal-Confirm that accepts exactly these losses."`
 }
 
 // InvalidParam is a validation error for one field.

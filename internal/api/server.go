@@ -21,6 +21,7 @@ import (
 	"shoal/internal/catalog/siteconfig"
 	"shoal/internal/catalog/streamconfig"
 	"shoal/internal/media"
+	"shoal/internal/sys/effect/loss"
 )
 
 // Options configures a Server.
@@ -53,6 +54,8 @@ type Server struct {
 	Images *Slots
 	// Document returns the OpenAPI document, which is built on first use.
 	Document func() ([]byte, error)
+	// Inventories list what a change can destroy. They must be set before the first request.
+	Inventories []loss.Inventory
 
 	publicOrigin Origin // zero to use each request's Host
 	operations   []Operation

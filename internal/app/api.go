@@ -13,6 +13,7 @@ import (
 	"shoal/internal/api/appliance"
 	clusterapi "shoal/internal/api/cluster"
 	"shoal/internal/catalog"
+	"shoal/internal/catalog/inventory"
 	"shoal/internal/media"
 	"shoal/internal/network/listen"
 	"shoal/internal/network/nodes"
@@ -83,6 +84,7 @@ func (n *features) mountAPI(index searchIndex) (*rest.API, error) {
 	api.UsePlans(n.calendar, n.programs)
 	api.UseCollections(n.listings)
 	api.UseGrants(n.grants)
+	api.UseInventories(append(inventory.All(), n.retention.Inventory(), n.grants.Inventory())...)
 	api.UseUpdateCheck(n.updateCheck.IsAvailable())
 	api.UseLine(n.videoAdmission().Access)
 	api.UseListeners(n.webListeners(n.cfg))

@@ -81,6 +81,7 @@ func openDatabase(ctx context.Context, s *sockets) (_ *database, err error) {
 		InVenue:  n.venue.IsBoard,
 		Peers:    n.agent.OnlinePeers,
 		Open:     n.agent.Open,
+		Trial:    db.Trial,
 		Screen:   talks.Screening,
 
 		Broadcasts: &n.later.livesForQueue,

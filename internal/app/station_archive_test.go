@@ -261,6 +261,15 @@ func (h *musicStation) checkEpisodeOfRange(show, query string) {
 		}
 	}
 	expectPublic("at first", false)
+	for path, want := range map[string]bool{
+		"/api/v1/shoal/tracks":                      true,
+		"/api/v1/shoal/tracks?playlist=none":        false, // which is cleared to delete unused music
+		"/api/v1/users/me/videos?exceptTracks=true": true,
+	} {
+		if strings.Contains(h.call("GET", path, "", nil), created.Video) != want {
+			h.Errorf("%s should list the new episode: %v", path, want)
+		}
+	}
 	publish()
 	expectPublic("once published", true)
 	h.expectTones("the new episode", publicAudio(created.Video),
@@ -273,6 +282,9 @@ func (h *musicStation) checkEpisodeOfRange(show, query string) {
 	trim(14)
 	expectPublic("after the show was trimmed further", false)
 	publish()
+	if got := h.lossesOf("DELETE", "/api/v1/videos/"+show, ""); got != "publication: Best of" {
+		h.Errorf("deleting the show asks about %q", got)
+	}
 	h.call("DELETE", "/api/v1/videos/"+show, "", nil)
 	expectPublic("after the show was deleted", false)
 }

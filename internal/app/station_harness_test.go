@@ -35,6 +35,7 @@ import (
 	"shoal/internal/media/codec"
 	"shoal/internal/media/mpegaudio"
 	"shoal/internal/testkit/assert"
+	"shoal/internal/testkit/node"
 	"shoal/internal/testkit/testenv"
 )
 
@@ -127,6 +128,9 @@ func (r *radio) call(method, path, body string, reply any) string {
 	if w.Code == http.StatusUnauthorized && r.token != "" {
 		r.login()
 		w = r.request(method, path, "application/json", body)
+	}
+	if node.Confirmation(w.Code, w.Body.Bytes()) != "" {
+		w = r.request(method, path+"?force=true", "application/json", body)
 	}
 	if w.Code >= 300 {
 		r.Fatalf("%s %s: %d %s", method, path, w.Code, w.Body)

@@ -26,7 +26,7 @@ var only = map[string][]string{
 	"internal/api": {
 		"cluster/state", "internal/api/schema", "internal/media", "internal/network/fetch", "internal/network/httpd",
 		"internal/catalog", "internal/catalog/auth", "internal/catalog/siteconfig", "internal/catalog/streamconfig",
-		"internal/catalog/grants", "internal/sys/effect/precondition",
+		"internal/catalog/grants", "internal/sys/effect/loss", "internal/sys/effect/precondition",
 	},
 }
 

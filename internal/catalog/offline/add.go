@@ -11,6 +11,7 @@ import (
 	"shoal/cluster/state"
 	"shoal/internal/sys/clock"
 	"shoal/internal/sys/effect"
+	"shoal/internal/sys/effect/loss"
 	"shoal/internal/sys/effect/precondition"
 )
 
@@ -37,6 +38,9 @@ type addition struct {
 func (q *Queue) add(ctx context.Context, c state.Command, r rule, user int64, admitted admission) (any, error) {
 	q.mu.Lock()
 	defer q.mu.Unlock()
+	if err := loss.Check(ctx, c, q.trial); err != nil {
+		return nil, err
+	}
 	c, r, err := q.queuedForm(ctx, c, r, user)
 	if err != nil {
 		return nil, err
@@ -67,6 +71,14 @@ func (q *Queue) add(ctx context.Context, c state.Command, r rule, user int64, ad
 		return nil, err
 	}
 	return a.value, nil
+}
+
+// trial calls f with the committed state and the queue. The caller must hold q.mu.
+func (q *Queue) trial(f func(state.Trial) error) error {
+	if len(q.entries()) == 0 {
+		return q.Trial(nil, f)
+	}
+	return q.Trial(q.latest(), f)
 }
 
 // A rebaser is an edit that has a detailed version for the queue. That version tells the cluster

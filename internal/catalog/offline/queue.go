@@ -50,6 +50,8 @@ type Options struct {
 	// Peers lists the other reachable nodes, and Open connects to one.
 	Peers func() []string
 	Open  rpc.Open
+	// Trial is like fsm.Machine.Trial. Only a command whose losses must be confirmed needs it.
+	Trial func(base state.Command, f func(state.Trial) error) error
 	// Screen may be nil.
 	Screen ScreenFunc
 	// Broadcasts and Calendar are built later, because they use the Store. Both may be nil.

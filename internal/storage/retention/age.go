@@ -36,11 +36,15 @@ func (e *Enforcer) updateAges(ctx context.Context) ([]replay, error) {
 	}
 	e.warnUnsaved(e.clock.Ages.Update(keys))
 	e.agesMeasuredAt = time.Now()
+	return e.withAges(all), nil
+}
+
+func (e *Enforcer) withAges(all []catalog.ReplayDate) []replay {
 	replays := make([]replay, len(all))
 	for i, r := range all {
-		replays[i] = replay{video: r.Video, bytes: r.Bytes, age: e.clock.Ages.Age(ageKey(r))}
+		replays[i] = replay{video: r.Video, bytes: r.Bytes, age: e.clock.Ages.AgeNow(ageKey(r))}
 	}
-	return replays, nil
+	return replays
 }
 
 // ageKey returns a replay's key in Clock.Ages. The key includes the time from recording to

@@ -8,6 +8,7 @@ import (
 
 	"shoal/internal/catalog"
 	"shoal/internal/catalog/stations"
+	"shoal/internal/media"
 )
 
 // maxBatch is how many replays are deleted before the limits and the replays are read again, in
@@ -81,15 +82,35 @@ func (e *Enforcer) dueDeletions(ctx context.Context) ([]deletion, error) {
 	if err != nil {
 		return nil, err
 	}
-	contents, err := e.stations.Replays(ctx)
+	due, atRisk, err := e.exceeding(ctx, replays, limits, archiveDays)
 	if err != nil {
 		return nil, err
+	}
+	var warnings []Warning
+	for _, r := range atRisk {
+		w, _ := r.warning(limits)
+		warnings = append(warnings, w)
+	}
+	e.warn(limitCause, warnings)
+	return slices.DeleteFunc(due, func(d deletion) bool { return e.spares(d.replay, limits) }), nil
+}
+
+// exceeding looks up what the replays contain, and returns the result of applyLimits.
+func (e *Enforcer) exceeding(
+	ctx context.Context,
+	replays []replay,
+	limits catalog.ReplayLimits,
+	archiveDays map[media.LiveID]int,
+) (due []deletion, atRisk []replay, err error) {
+	contents, err := e.stations.Replays(ctx)
+	if err != nil {
+		return nil, nil, err
 	}
 	ofRooms := map[string]roomReplay{}
 	if e.running != nil && limits.MaxBytes != catalog.Unlimited {
 		all, err := e.roomReplays(ctx)
 		if err != nil {
-			return nil, err
+			return nil, nil, err
 		}
 		for _, r := range all {
 			ofRooms[r.video] = r
@@ -106,16 +127,10 @@ func (e *Enforcer) dueDeletions(ctx context.Context) ([]deletion, error) {
 	// counted twice.
 	reserved, err := e.reservedBytes(ctx, limits)
 	if err != nil {
-		return nil, err
+		return nil, nil, err
 	}
-	due, atRisk := applyLimits(replays, limits, reserved)
-	var warnings []Warning
-	for _, r := range atRisk {
-		w, _ := r.warning(limits)
-		warnings = append(warnings, w)
-	}
-	e.warn(limitCause, warnings)
-	return slices.DeleteFunc(due, func(d deletion) bool { return e.spares(d.replay, limits) }), nil
+	due, atRisk = applyLimits(replays, limits, reserved)
+	return due, atRisk, nil
 }
 
 // spares reports whether a replay that exceeds a limit must be kept for now.

@@ -62,6 +62,7 @@ type Enforcer struct {
 	agesMeasuredAt time.Time // when the ages were last updated
 	warningsOf     map[cause][]Warning
 	warnings       atomic.Pointer[[]Warning] // all of warningsOf, for other goroutines
+	runningSizes   atomic.Pointer[measuredStore]
 }
 
 // New returns an Enforcer. If running is nil, it considers only finished recordings.
@@ -103,7 +104,7 @@ func (e *Enforcer) Run(ctx context.Context) error {
 			limitErr := e.EnforceLimits(ctx)
 			diskErr := e.FreeDisk(ctx, e.clock.Now())
 			quotaErr := e.FreeQuotas(ctx, e.clock.Now())
-			err := errors.Join(limitErr, diskErr, quotaErr)
+			err := errors.Join(limitErr, diskErr, quotaErr, e.measureRunning(ctx))
 			if err != nil && ctx.Err() == nil {
 				e.log.Error("failed to delete old recordings; retrying in one minute", "error", err)
 			}

@@ -8,6 +8,7 @@ import (
 	"io"
 	"io/fs"
 	"os"
+	"sync"
 	"time"
 
 	"shoal/internal/sys/atomicfile"
@@ -29,8 +30,9 @@ const (
 // that file, as after a restore, they start at 0. They never come from an item's date, which a wrong
 // clock may have written.
 //
-// Ages is not safe for concurrent use.
+// Only AgeNow may be called concurrently with the other methods.
 type Ages struct {
+	mu           sync.Mutex // held by AgeNow, and to change entries or countedAt
 	path         string
 	clock        *Clock
 	entries      map[string]age
@@ -73,6 +75,7 @@ func (a *Ages) IsNew() bool { return a.isNew }
 func (a *Ages) Update(keys map[string]bool) error {
 	a.advance()
 	isFirstUpdate := a.isNew && a.entries == nil
+	a.mu.Lock()
 	if a.entries == nil {
 		a.entries = make(map[string]age, len(keys))
 	}
@@ -87,6 +90,7 @@ func (a *Ages) Update(keys map[string]bool) error {
 			a.entries[key], a.dirty = age{}, true
 		}
 	}
+	a.mu.Unlock()
 	if isFirstUpdate {
 		// Write the file even if there are no items. If the node is downgraded to release 0.6.0 or
 		// earlier and finds no file, it computes ages from the items' dates, which may be wrong.
@@ -102,6 +106,17 @@ func (a *Ages) Update(keys map[string]bool) error {
 // Age returns an item's age at the last Update, or 0 if it is unknown.
 func (a *Ages) Age(key string) time.Duration { return a.entries[key].Elapsed }
 
+// AgeNow is like Age, and adds the running time since that Update.
+func (a *Ages) AgeNow(key string) time.Duration {
+	a.mu.Lock()
+	defer a.mu.Unlock()
+	entry, isKnown := a.entries[key]
+	if !isKnown {
+		return 0
+	}
+	return entry.Elapsed + time.Since(a.countedAt)
+}
+
 // Save stores the ages, unless both the set of items and the file are empty.
 func (a *Ages) Save() error {
 	a.advance()
@@ -116,6 +131,8 @@ func (a *Ages) Save() error {
 // also adds the time that the node was switched off.
 func (a *Ages) advance() {
 	wall, confirmed := a.clock.Confirmed()
+	a.mu.Lock()
+	defer a.mu.Unlock()
 	elapsed := time.Since(a.countedAt)
 	a.countedAt = a.countedAt.Add(elapsed)
 	for key, entry := range a.entries {

@@ -132,7 +132,31 @@ func (a *Account) Call(ctx context.Context, method, path string, body, reply any
 }
 
 // Do sends a request like Call, and returns the response and its body regardless of its status.
+// It confirms what a change would destroy, as a user would, unless the account has the header Shoal-Confirm.
 func (a *Account) Do(ctx context.Context, method, path string, body any) (*http.Response, []byte, error) {
+	res, text, err := a.doOnce(ctx, method, path, body)
+	if err != nil {
+		return res, text, err
+	}
+	if token := Confirmation(res.StatusCode, text); token != "" && a.header.Get(HeaderConfirm) == "" {
+		return a.WithHeader(HeaderConfirm, token).doOnce(ctx, method, path, body)
+	}
+	return res, text, nil
+}
+
+// HeaderConfirm is the header that confirms a change's losses.
+const HeaderConfirm = "Shoal-Confirm"
+
+// Confirmation returns the value of HeaderConfirm that a reply asks for, or "".
+func Confirmation(status int, body []byte) string {
+	var problem struct{ Code, Confirm string }
+	if status != http.StatusConflict || json.Unmarshal(body, &problem) != nil || problem.Code != "confirmation_required" {
+		return ""
+	}
+	return problem.Confirm
+}
+
+func (a *Account) doOnce(ctx context.Context, method, path string, body any) (*http.Response, []byte, error) {
 	content, contentType, err := encodeBody(body)
 	if err != nil {
 		return nil, nil, err

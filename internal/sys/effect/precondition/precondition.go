@@ -13,6 +13,7 @@ import (
 
 	"shoal/cluster/state"
 	"shoal/internal/sys/effect"
+	"shoal/internal/sys/effect/loss"
 )
 
 const maxAttempts = 10
@@ -40,8 +41,10 @@ func Require(ctx context.Context, check Check) (_ context.Context, release func(
 	return context.WithValue(ctx, key{}, append(slices.Clip(all), r)), func() { r.released.Store(true) }
 }
 
-// Without returns a context that has no checks.
-func Without(ctx context.Context) context.Context { return context.WithValue(ctx, key{}, nil) }
+// Without returns a context that has no checks, also of losses.
+func Without(ctx context.Context) context.Context {
+	return context.WithValue(loss.Without(ctx), key{}, nil)
+}
 
 // requirementsOf returns the checks that apply to a command.
 func requirementsOf(ctx context.Context, c state.Command) []*requirement {
