@@ -147,6 +147,10 @@ func TestUsers(t *testing.T) {
 		if text != "Unblock" {
 			p.Click("#confirm-yes")
 		}
+		if text == "Delete" {
+			p.Wait(waitTimeout, contains(".losses [data-loss=channel]", "Channels that will be deleted: 1"))
+			p.Click("#confirm-yes")
+		}
 		p.Wait(waitTimeout, then)
 	}
 	press("Block", `document.querySelector('`+ada+` .badge.warn')`)

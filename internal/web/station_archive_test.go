@@ -58,8 +58,6 @@ func TestStationArchivePage(t *testing.T) {
 
 	p.Do(fill("#archive-keep", map[string]string{"days": "3650"}))
 	submit(p, "#archive-keep")
-	p.Wait(waitTimeout, contains("#confirm-text", "Episodes stay."))
-	p.Click("#confirm-yes")
 	p.Wait(waitTimeout, formResult("#archive-keep", "Saved.")+" && "+contains("#archive-forecast", "fewer than you want to keep"))
 	me.get(api + "/archive").expect(object{"value.days": 3650})
 	auditSizes(t, p, "station-archive")

@@ -3,9 +3,10 @@ import { failed } from "../api/call.ts";
 import { button, outcome, words } from "../buttons.ts";
 import { confirmed } from "../confirm.ts";
 import { el } from "../dom.ts";
-import { type Key, known, label, t } from "../i18n.ts";
+import { type Key, label, t } from "../i18n.ts";
 import "../words/access.ts";
 import { type Grant, revokeGrant } from "./api.ts";
+import { kindKey } from "./kind.ts";
 
 /** What revoking does, for the kinds that are not simply removed. */
 const effects: Record<string, Key> = {
@@ -29,11 +30,6 @@ const effects: Record<string, Key> = {
   moderator: "grants.effect.demote",
   password: "grants.effect.password",
 };
-
-export function kindKey(kind: string): Key {
-  const key = `grants.kind.${kind.toLowerCase().replaceAll(" ", "_")}`;
-  return known(key) ? key : "grants.kind.unknown";
-}
 
 const nameOf = (grant: Grant) => [grant.title, grant.label].filter(Boolean).join(" · ");
 

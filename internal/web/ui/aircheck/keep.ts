@@ -1,7 +1,6 @@
 // The card that sets how many days of its output a station keeps, and says how many fit.
 import { call } from "../api/call.ts";
 import type { Reply } from "../api/types.ts";
-import { confirmed } from "../confirm.ts";
 import { el } from "../dom.ts";
 import { namedControls } from "../edit/named-controls.ts";
 import { SharedForm } from "../edit/shared-form.ts";
@@ -54,15 +53,7 @@ export async function keepCard(api: string): Promise<HTMLElement> {
   });
   shared.startWith({ value: space });
   onSubmit(form, {
-    send: async (_, keepUnsaved) => {
-      const wanted = Number(days.value);
-      const keepsLess = wanted > 0 && (space.days === 0 || wanted < space.days);
-      const question = {
-        title: "aircheck.keep.confirm",
-        text: "aircheck.keep.confirm.text",
-        yes: "aircheck.keep.confirm.yes",
-      } as const;
-      if (keepsLess && !(await confirmed({ ...question, args: { n: number(wanted) } }))) return keepUnsaved();
+    send: async () => {
       await shared.save();
       space = await load();
       draw();

@@ -53,6 +53,8 @@ export interface Asking {
   /** Do not try to renew the log-in: the call is about the log-in itself. */
   bare?: boolean;
   credentials?: RequestCredentials;
+  /** Accepts the losses that the node has listed. Without it, the user is asked about those of a change. */
+  confirm?: string;
   /** Receives the headers of a successful reply. */
   onHeaders?: (headers: Headers) => void;
 }
@@ -76,6 +78,8 @@ export async function call<T>(method: string, path: string, asking: Asking = {})
   };
   let answer = await send(method, path, asking).catch(noAnswer);
   if (answer.status === 401 && !asking.bare && renewable && (await renewed().catch(noAnswer))) answer = await send(method, path, asking).catch(noAnswer);
+  const confirm = answer.status === 409 && (await import("../losses.ts").then((m) => m.askAboutLosses(answer)).catch(ignoreFailure));
+  if (confirm) return call(method, path, { ...asking, confirm });
   if (!answer.ok) throw await failureOf(answer, request);
   asking.onHeaders?.(answer.headers);
   const text = answer.status === 204 ? "" : await answer.text().catch(noAnswer);
@@ -88,7 +92,8 @@ export async function call<T>(method: string, path: string, asking: Asking = {})
   }
 }
 
-async function send(method: string, path: string, { json, body, headers = {}, patience: limit = patience, keepalive = false, credentials = "same-origin" }: Asking): Promise<Response> {
+async function send(method: string, path: string, { json, body, headers = {}, patience: limit = patience, keepalive = false, credentials = "same-origin", confirm = method === "DELETE" ? "ask" : "" }: Asking): Promise<Response> {
+  if (confirm) headers = { ...headers, "Shoal-Confirm": confirm };
   const stop = new AbortController();
   const timer = setTimeout(() => stop.abort(), limit);
   const init: RequestInit = { method, signal: stop.signal, cache: "no-store", headers, keepalive, credentials };

@@ -82,7 +82,7 @@ export function sendMessage(report: number, message: string): Promise<void> {
 
 /** Removes all that an account has left, and blocks it. */
 export function purge(account: string): Promise<{ videos: number; comments: number }> {
-  return call("POST", path`/api/v1/shoal/purge/${account}`, { json: { block: true }, patience: 60_000 });
+  return call("POST", path`/api/v1/shoal/purge/${account}`, { json: { block: true }, confirm: "ask", patience: 60_000 });
 }
 
 /** Whose blocks they are: those of the instance, or one's own mutes. */

@@ -118,9 +118,9 @@ export function undrainNode(id: string): Promise<void> {
   return call("POST", own + path`/nodes/${id}/undrain`, { patience });
 }
 
-/** @param force also if videos are lost */
-export function removeNode(id: string, force: boolean): Promise<void> {
-  return call("DELETE", own + path`/nodes/${id}` + (force ? "?force=true" : ""), { patience: 30_000 }); // the vote may have to move first
+/** @param confirm accepts the loss of the videos that the user has seen */
+export function removeNode(id: string, confirm: string): Promise<void> {
+  return call("DELETE", own + path`/nodes/${id}`, { confirm, patience: 30_000 }); // the vote may have to move first
 }
 
 export interface NewToken extends JoinToken {

@@ -54,8 +54,8 @@ export function nodeCard(context: () => Acting): (first: NodeState) => Kept<Node
       const { id } = now;
       const args = { name: name() };
       const { confirmRemoval } = await import("./only-copies.ts");
-      const answer = await confirmRemoval(id, args.name, "nodes.remove");
-      if (answer !== "cancel") await context().act(() => removeNode(id, answer === "force"), "nodes.removed", args);
+      const confirm = await confirmRemoval(id, args.name, "nodes.remove");
+      if (confirm) await context().act(() => removeNode(id, confirm), "nodes.removed", args);
     });
     const remaining = el("div", { class: "only-copies" });
     const stolen = revokeButton(first.id, name);

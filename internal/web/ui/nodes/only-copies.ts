@@ -36,10 +36,10 @@ export function onlyCopiesNotice(id: string, missingDisk?: true): HTMLElement {
   return node;
 }
 
-/** Asks whether to remove a server. The answer is "force" only if the dialog has named what is lost. */
-export async function confirmRemoval(id: string, name: string, yes: Key): Promise<"cancel" | "remove" | "force"> {
+/** Asks whether to remove a server. If so, resolves to the value that confirms the losses that the dialog has named. */
+export async function confirmRemoval(id: string, name: string, yes: Key): Promise<string | undefined> {
   const only = await getOnlyCopies(id);
-  if (document.querySelector("dialog.confirm")) return "cancel"; // clicked twice while waiting
+  if (document.querySelector("dialog.confirm")) return undefined; // clicked twice while waiting
   const loses = only !== undefined && only.count > 0;
   const isConfirmed = await confirmed({
     title: "nodes.remove.title",
@@ -48,8 +48,8 @@ export async function confirmRemoval(id: string, name: string, yes: Key): Promis
     yes: loses ? "nodes.remove.force" : yes,
     details: el("div", { class: "only-copies" }, ...describe(only)),
   });
-  if (!isConfirmed) return "cancel";
-  return loses ? "force" : "remove";
+  if (!isConfirmed) return undefined;
+  return only?.confirm ?? "ask";
 }
 
 function progressOf(only: OnlyCopies): HTMLElement {

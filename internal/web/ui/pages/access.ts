@@ -1,7 +1,8 @@
 // Admin > Accounts > Access: every grant, the review after a restore, and what is left after a theft.
 import { confirmGrants, type Grant, type GrantList, listGrants, revokeGrant } from "../access/api.ts";
 import { block } from "../access/blocked.ts";
-import { describe, grantRow, kindKey, revokeButton } from "../access/row.ts";
+import { kindKey } from "../access/kind.ts";
+import { describe, grantRow, revokeButton } from "../access/row.ts";
 import { getUsers } from "../api/admin.ts";
 import { dismissRevocation, getRevocation, type Revocation } from "../api/join.ts";
 import { button, outcome, words } from "../buttons.ts";

@@ -10,7 +10,6 @@ import { Header } from "../studio/header.ts";
 import { Monitor } from "../studio/monitor.ts";
 import { OnAir } from "../studio/onair.ts";
 import { type Change, pollStudio } from "../studio/poll.ts";
-import { ReopenOffer } from "../studio/reopen.ts";
 import { Sources } from "../studio/sources.ts";
 import { isAudioOnly, isOpen, isRejected, type View, viewOf } from "../studio/status.ts";
 import { part, startMyPage, whileSeen } from "./common.ts";
@@ -25,7 +24,7 @@ const refresh = pollStudio(ref, show, showReplay);
 const dock = new Dock();
 const header = new Header(() => dock.select("health", true));
 const actions = new Actions(ref, refresh);
-const reopenOffer = new ReopenOffer(ref);
+const reopenOffer = import("../studio/reopen.ts").then(({ ReopenOffer }) => new ReopenOffer(ref));
 const sources = new Sources();
 const encoder = import("../studio/encoder.ts").then(({ Encoder }) => new Encoder(ref, admin, refresh));
 const panels = import("../studio/panels.ts").then(({ Panels }) => new Panels(admin, sources, dock));
@@ -55,7 +54,7 @@ function show(change: Change): void {
   const scheduled = room.classList.contains("scheduled"); // see calendar/panel.ts
   header.show(studio, { reachable, resuming: actions.resuming, summarizing: after, scheduled });
   actions.show(studio, after, onAir.station);
-  reopenOffer.show(after && !studio.permanent ? studio.state : "");
+  void reopenOffer.then((r) => r.show(after && !studio.permanent ? studio.state : ""));
   sources.show(studio);
   // Leaving the page would cut off a stream that it sends.
   for (const link of ["#watch", "#edit"])
@@ -105,7 +104,7 @@ function showReplay(replay: Studio["live"]): void {
   find("#console").hidden = true;
   find("#summary").hidden = false;
   header.showReplay(replay);
-  reopenOffer.show("replay");
+  void reopenOffer.then((r) => r.show("replay"));
   void details.then((d) => d.summary.showReplay(replay));
 }
 

@@ -7,7 +7,6 @@ import { explain, showFailure } from "../failure.ts";
 import { bitRate, count, language, number, plural, say, t, time, type Key } from "../i18n.ts";
 import { startAdder } from "../nodes/adder.ts";
 import { nameOf, nodeCard, unknown } from "../nodes/card.ts";
-import { startPairing } from "../nodes/pairing.ts";
 import { showRevocation, startRotation } from "../nodes/revoke.ts";
 import { showStatus } from "../nodes/status.ts";
 import { startVoterForm } from "../nodes/voter.ts";
@@ -64,7 +63,7 @@ const showLinks = keyed<NodeLink>(find("#links"), (l) => l.node, makeLink);
 const showLives = keyed<NodeLive>(find("#where"), (l) => l.uuid, makeLive);
 const showAdder = startAdder(look);
 const showVoter = startVoterForm(look);
-startPairing(look);
+(await import("../nodes/pairing.ts")).startPairing(look);
 startRotation();
 
 function show(now: Nodes): void {
