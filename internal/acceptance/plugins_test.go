@@ -43,7 +43,10 @@ func TestPluginReachesNewNodesAndBackups(t *testing.T) {
 	joined := node.Start(t, node.Options{})
 	joined.Join(waitContext(t), first, "media")
 
-	for _, n := range []*node.Node{joined, node.Start(t, node.Options{Data: restored.Data, Lives: []string{"hall"}})} {
+	restored = node.Start(t, node.Options{Data: restored.Data, Lives: []string{"hall"}})
+	logInAsRoot(t, restored).confirmGrants()
+
+	for _, n := range []*node.Node{joined, restored} {
 		assert.NoError(t, assert.Await(waitContext(t), "the node serves the plugin", func() error {
 			var reply struct {
 				Plugins []struct {
