@@ -39,6 +39,6 @@ func TestReviewedReplayIsReadyAgain(t *testing.T) {
 	must(c.UpdateVideo(ctx, replay.UUID, catalog.VideoChange{Privacy: new(catalog.Public), Reviewed: true}))
 	expect(`replay.ready "privacy":"public" "stream":"` + room.UUID)
 	must(c.UpdateVideo(ctx, replay.UUID, catalog.VideoChange{Privacy: new(catalog.Private)}))
-	must(c.UpdateVideo(ctx, replay.UUID, catalog.VideoChange{Privacy: new(catalog.Public)}))
+	must(c.UpdateVideo(ctx, replay.UUID, catalog.VideoChange{Privacy: new(catalog.Public), Reviewed: true}))
 	expect()
 }
