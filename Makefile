@@ -144,7 +144,7 @@ TEST_MACHINE ?= $(shell { id; uname -r; IFS=:; \
 
 # Many tests mostly wait, so more packages run at once than there are cores. The timeout is only for
 # hangs. It applies to a whole package, and internal/app takes most of test-race's time.
-PACKAGE_FLAGS = $(SHUFFLED) -p $$(($(CORES) + 2)) -timeout 30m
+PACKAGE_FLAGS = $(SHUFFLED) -p $$(($(CORES) + 2)) -timeout 45m
 
 # This lets Linux fire the timers of a recipe's processes up to 1 ms late, and so together. Idle
 # nodes then wake up less often. Benchmarks must not use it.
