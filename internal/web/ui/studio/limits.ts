@@ -113,6 +113,7 @@ export class Limits {
     await new Promise((resolve) => setTimeout(resolve, applyDelay));
     this.outcome.className = "outcome good";
     say(this.outcome, message);
+    find("#limits").hidden = false; // a refresh may have removed the last limit meanwhile
     this.outcome.focus();
     clearTimeout(this.outcomeTimer);
     this.outcomeTimer = setTimeout(() => hush(this.outcome), outcomeDuration);
