@@ -3,29 +3,21 @@
 import { addNode } from "../api/join.ts";
 import { confirmed } from "../confirm.ts";
 import { find } from "../dom.ts";
-import { field, onSubmit } from "../form.ts";
+import { field } from "../form.ts";
 import { reveal } from "../parts/reveal.ts";
 import { blameField } from "./fields.ts";
 
-export function startPairing(changed: () => Promise<void>): void {
-  const form = find<HTMLFormElement>("#pair-form");
-  onSubmit(form, {
-    send: async () => {
-      await addNode({
-        code: field(form, "code").value,
-        address: field(form, "address").value.trim(),
-        role: field(form, "role").value === "witness" ? "witness" : "media",
-      }).catch((e) => blameField(form, e));
-      form.reset();
-      await changed();
-    },
-    done: "join.added",
-  });
-  void approveFromLink(form);
+export async function pair(form: HTMLFormElement): Promise<void> {
+  await addNode({
+    code: field(form, "code").value,
+    address: field(form, "address").value.trim(),
+    role: field(form, "role").value === "witness" ? "witness" : "media",
+  }).catch((e) => blameField(form, e));
+  form.reset();
 }
 
 /** A new node's setup page links here. Anyone can make such a link, so it cannot name an address outside the LAN. */
-async function approveFromLink(form: HTMLFormElement): Promise<void> {
+export async function approveFromLink(form: HTMLFormElement): Promise<void> {
   const code = /^#add=([0-9A-Z-]{19})$/.exec(location.hash)?.[1];
   if (!code) return;
   history.replaceState(null, "", location.pathname);

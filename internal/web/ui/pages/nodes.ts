@@ -4,6 +4,7 @@ import { startAdminPage } from "../admin/page.ts";
 import { getNodes, type NodeLink, type NodeLive, type Nodes, type NodeState } from "../api/nodes.ts";
 import { el, find, refill } from "../dom.ts";
 import { explain, showFailure } from "../failure.ts";
+import { onSubmit } from "../form.ts";
 import { bitRate, count, language, number, plural, say, t, time, type Key } from "../i18n.ts";
 import { startAdder } from "../nodes/adder.ts";
 import { nameOf, nodeCard, unknown } from "../nodes/card.ts";
@@ -63,7 +64,10 @@ const showLinks = keyed<NodeLink>(find("#links"), (l) => l.node, makeLink);
 const showLives = keyed<NodeLive>(find("#where"), (l) => l.uuid, makeLive);
 const showAdder = startAdder(look);
 const showVoter = startVoterForm(look);
-(await import("../nodes/pairing.ts")).startPairing(look);
+const pairForm = find<HTMLFormElement>("#pair-form");
+const loadPairing = () => import("../nodes/pairing.ts");
+onSubmit(pairForm, { send: () => loadPairing().then((m) => m.pair(pairForm)).then(look), done: "join.added" });
+if (location.hash) void loadPairing().then((m) => m.approveFromLink(pairForm));
 startRotation();
 
 function show(now: Nodes): void {
