@@ -99,23 +99,14 @@ func TestRestoreErasesNoCopy(t *testing.T) {
 	folder.await(c, all, "Freed published freed", "Later published", "Lost published")
 	// Continuing at the same link gives the replay another UUID.
 	c.must("POST", "/studio/"+later+"/reopen", "", nil)
-	var replay string
 	eventually.NoError(c, "the copy to follow its replay", func() error {
-		replay = folder.await(c, all, "Freed published freed", "Later published", "Lost published")["Later"]
-		if replay == later {
+		if folder.await(c, all, "Freed published freed", "Later published", "Lost published")["Later"] == later {
 			return fmt.Errorf("it belongs to the stream")
 		}
 		return nil
 	})
 	// Details that are still unsent at the restore would be replaced by those of the recovered video.
-	// A new title shows when the queue has caught up.
-	c.must("PUT", "/../videos/"+replay, `{"name":"Later talk"}`, nil)
-	eventually.NoError(c, "the copy's new title", func() error {
-		if found, _ := filepath.Glob(folder.dir + "/talks/*Later talk*/Later talk.mp4"); len(found) == 0 {
-			return fmt.Errorf("it has the old title")
-		}
-		return nil
-	})
+	eventually.NoError(c, "the copies' details to be sent", func() error { return old.CheckCopiesDescribed(t.Context()) })
 	c.must("PUT", "/../videos/"+later, `{"privacy":3}`, nil) // saves the list
 	session := old.RecordingOf(t, lost)
 	old.Stop()

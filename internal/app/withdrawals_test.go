@@ -2,11 +2,16 @@ package app
 
 import (
 	"context"
+	"encoding/json"
+	"fmt"
+	"reflect"
 	"slices"
 	"strings"
 	"testing"
 
+	"shoal/cluster/state"
 	"shoal/internal/catalog/grants"
+	"shoal/internal/catalog/withdrawals"
 	"shoal/internal/storage/publishing"
 	"shoal/internal/sys/effect"
 	"shoal/internal/testkit/assert"
@@ -96,6 +101,23 @@ func (n *Node) RecordingOf(t *testing.T, video string) string {
 	v, err := n.catalog.Video(t.Context(), video)
 	assert.NoError(t, err)
 	return v.Recordings[0].Session
+}
+
+// CheckCopiesDescribed returns an error if a list of withdrawals would have a copy with unsent details.
+func (n *Node) CheckCopiesDescribed(ctx context.Context) error {
+	list := reflect.ValueOf(n.publishing.Withdrawals()).FieldByName("List").Interface().(withdrawals.Lister)
+	return n.catalog.Read(ctx, func(q state.Querier) error {
+		return list(ctx, q, func(item withdrawals.Item) error {
+			var listed struct{ Copy struct{ Details string } }
+			if err := json.Unmarshal(item.Value, &listed); err != nil {
+				return err
+			}
+			if listed.Copy.Details == "" {
+				return fmt.Errorf("the details of %s are unsent", item.Key)
+			}
+			return nil
+		})
+	})
 }
 
 // KeepRestrictions writes the node's lists until ctx ends, which RunWithoutSockets leaves out.
