@@ -36,8 +36,8 @@ export class SharedFields<Value> {
   follow(theirs: Value, revision = ""): void {
     const { draft, form, fields } = this;
     // While a form is sent, its edits count as saved, but a conflict can bring them back.
-    if (draft && !this.isJustSaved && form.querySelector("[type=submit][aria-disabled]")) return;
-    this.isJustSaved = false;
+    if (!form.querySelector("[type=submit][aria-disabled]")) this.isJustSaved = false;
+    else if (draft && !this.isJustSaved) return;
     const isUnchanged = draft && same(draft.base, theirs) && !draft.base === !theirs;
     const hasEdits = editedFields(form).length > 0;
     if (isUnchanged) {
@@ -89,7 +89,9 @@ export class SharedFields<Value> {
   /** Records that the user's value has been saved. What they have typed since then stays an edit. */
   saved(mine: Value): void {
     this.draft = new Draft(mine);
+    // Until the form is done, a reply from before the save can precede the one from after it.
     this.isJustSaved = true;
+    this.form.addEventListener("shoal:sent", () => (this.isJustSaved = false), { once: true });
     this.revision = "";
   }
 }
