@@ -140,7 +140,8 @@ func (d *damageFixture) check(t *testing.T, data string) (outcome string) {
 	}
 	after, recordings := readDataImage(t, data), 0
 	for name, content := range d.killed {
-		if strings.HasPrefix(name, "recordings/") && bytes.Equal(content, d.stopped[name]) {
+		isList := strings.HasSuffix(name, ".restrictions") // a node replaces it with a newer one
+		if strings.HasPrefix(name, "recordings/") && !isList && bytes.Equal(content, d.stopped[name]) {
 			if recordings++; !bytes.Equal(content, after[name]) {
 				t.Errorf("%s was lost or changed", name)
 			}
