@@ -60,7 +60,7 @@ func (m *Machine) copyInto(path string) error {
 		return stoppedError(err)
 	}
 	// Open a separate connection, because the readers are query-only and cannot run VACUUM INTO.
-	db := openPool(1, &sqlite.Driver{}, dsn(m.path, copierPragmas, exclusiveVFS))
+	db := openPool(1, connector{&sqlite.Driver{}, dsn(m.path, copierPragmas, exclusiveVFS)})
 	_, err := db.Exec(`VACUUM INTO ?`, path)
 	if err := errors.Join(err, db.Close()); err != nil {
 		return fmt.Errorf("copy database: %w", err)
@@ -84,7 +84,7 @@ func (m *Machine) verifyCopy(path string) (cp checkpoint, err error) {
 // readDBFile calls f with a read-only transaction on a database file, which must not change during
 // the call.
 func readDBFile(path string, f func(state.Querier) error) error {
-	db := openPool(1, &sqlite.Driver{}, dsn(path, copierPragmas, "mode=ro", "immutable=1"))
+	db := openPool(1, connector{&sqlite.Driver{}, dsn(path, copierPragmas, "mode=ro", "immutable=1")})
 	defer db.Close()
 	tx, err := db.BeginTx(context.Background(), &sql.TxOptions{ReadOnly: true})
 	if err != nil {

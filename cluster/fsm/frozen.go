@@ -141,7 +141,7 @@ func (m *Machine) freezePreview() {
 		_ = os.Remove(path)
 		return
 	}
-	db := openPool(1, newDriver(), dsn(path, readerPragmas, "mode=ro", "immutable=1"))
+	db := openPool(1, connector{newDriver(), dsn(path, readerPragmas, "mode=ro", "immutable=1")})
 	m.frozen = &frozenPreview{command: p.command, summary: p.stateSummary, db: db}
 	select {
 	case m.onFrozen <- m.previewCost:

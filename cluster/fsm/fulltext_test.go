@@ -20,7 +20,7 @@ import (
 // TestFullTextDamage overwrites sectors of an index that has seen deletions and updates.
 func TestFullTextDamage(t *testing.T) {
 	ctx, path := t.Context(), filepath.Join(t.TempDir(), "state.db")
-	db := openPool(1, &sqlite.Driver{}, dsn(path, []string{"synchronous(off)"}))
+	db := openPool(1, connector{&sqlite.Driver{}, dsn(path, []string{"synchronous(off)"})})
 	_, err := db.Exec(`CREATE VIRTUAL TABLE words USING fts5 (a, b, content = '', contentless_delete = 1);
 		CREATE VIRTUAL TABLE term USING fts5vocab (words, instance);
 		WITH RECURSIVE n (i) AS (SELECT 1 UNION ALL SELECT i + 1 FROM n WHERE i < 900)

@@ -87,7 +87,7 @@ func verifyFile(path string, reg *state.Registry) (Inspection, error) {
 		}
 		params = append(params, "readonly_shm=1")
 	}
-	db := openPool(1, &sqlite.Driver{}, dsn(path, copierPragmas, params...))
+	db := openPool(1, connector{&sqlite.Driver{}, dsn(path, copierPragmas, params...)})
 	defer db.Close()
 	ctx := context.Background()
 	tx, err := db.BeginTx(ctx, &sql.TxOptions{ReadOnly: true})

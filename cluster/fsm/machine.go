@@ -148,7 +148,7 @@ func (m *Machine) connect() error {
 	m.setCurrent(current)
 	m.recent = recentHashes{}
 	m.recent.add(current.checkpoint)
-	m.pool = openPool(maxReaders, newDriver(), dsn(m.path, readerPragmas, exclusiveVFS))
+	m.pool = openPool(maxReaders, cachingConnector{connector{newDriver(), dsn(m.path, readerPragmas, exclusiveVFS)}})
 	if err := fillPool(m.pool, maxReaders); err != nil {
 		m.log.Warn("failed to open the database's readers in advance", "error", err)
 	}

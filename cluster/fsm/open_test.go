@@ -120,7 +120,7 @@ func TestRefuseToOpen(t *testing.T) {
 // tamper changes a database without going through the machine.
 func tamper(t *testing.T, path, statement string) {
 	t.Helper()
-	db := openPool(1, &sqlite.Driver{}, dsn(path, nil))
+	db := openPool(1, connector{&sqlite.Driver{}, dsn(path, nil)})
 	defer db.Close()
 	_, err := db.Exec(statement)
 	assert.NoError(t, err)

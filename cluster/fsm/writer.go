@@ -58,8 +58,8 @@ func (c connector) Connect(context.Context) (driver.Conn, error) { return c.driv
 func (c connector) Driver() driver.Driver                        { return c.driver }
 
 // openPool opens a pool of at most n connections.
-func openPool(n int, d *sqlite.Driver, dsn string) *sql.DB {
-	db := sql.OpenDB(connector{d, dsn})
+func openPool(n int, c driver.Connector) *sql.DB {
+	db := sql.OpenDB(c)
 	db.SetMaxOpenConns(n)
 	db.SetMaxIdleConns(n)
 	return db
@@ -131,7 +131,7 @@ func openWriter(path string) (*writer, error) {
 	})
 	// _txlock=immediate takes the write lock when a transaction begins. _defensive=1 turns on SQLite's
 	// defensive mode, which rejects statements that could corrupt the file.
-	w.db = openPool(1, d, dsn(path, writerPragmas, exclusiveVFS, "_txlock=immediate", "_defensive=1"))
+	w.db = openPool(1, connector{d, dsn(path, writerPragmas, exclusiveVFS, "_txlock=immediate", "_defensive=1")})
 	// Pin one connection, so that the pool cannot silently replace it with a connection that the
 	// checksum does not track.
 	if w.conn, err = w.db.Conn(context.Background()); err != nil {
