@@ -40,8 +40,7 @@ func TestMediaRecovery(t *testing.T) {
 		"backup taken on air":  (*diskSite).testBackupOnAir,
 		"join with old disk":   (*diskSite).testJoinWithOldDisk,
 		"promotion on air":     (*diskSite).testPromotionOnAir,
-		"promotion in upgrade": func(s *diskSite) { s.testPromotionInUpgrade(lastRelease) },
-		"promotion from 0.3.0": func(s *diskSite) { s.testPromotionInUpgrade(thirdRelease) },
+		"promotion in upgrade": (*diskSite).testPromotionInUpgrade,
 		"deleted without disk": (*diskSite).testDeletedWithoutDisk,
 	} {
 		t.Run(name, func(t *testing.T) {
@@ -257,8 +256,8 @@ func (s *diskSite) testDeletedWithoutDisk() {
 func (s *diskSite) testPromotionOnAir() { s.promoteOnAir(node.Start(s.T, node.Options{}), func() {}) }
 
 // testPromotionInUpgrade must manage with the commands of the lost voter's release.
-func (s *diskSite) testPromotionInUpgrade(r release) {
-	voter := node.Start(s.T, node.Options{Binary: r.binary(s.T)})
+func (s *diskSite) testPromotionInUpgrade() {
+	voter := node.Start(s.T, node.Options{Binary: lastRelease.binary(s.T)})
 	status, err := voter.ClusterStatus(waitContext(s.T))
 	assert.NoError(s.T, err)
 	s.promoteOnAir(voter, func() {

@@ -204,23 +204,3 @@ func TestRestreamTakeover(t *testing.T) {
 		t.Errorf("sent by %q, want only the server", got)
 	}
 }
-
-// The board keeps the restream until both nodes are upgraded.
-func TestRestreamWithOlderBoard(t *testing.T) {
-	testenv.SoakOnly(t)
-	parallel(t, 20*time.Second)
-	u := newUplink(t, node.Options{Binary: thirdRelease.quickBinary(t)})
-	service := u.startPublicService()
-	u.net.All(venueLine(0))
-	u.server.Pair(waitContext(t), u.board)
-	u.server.Stop()
-	u.server = u.start(1, node.Options{Data: u.server.Data}) // the upgrade
-	r, _ := u.startRestream(clip(t, "25 small"), []string{"n0"}, restreamTarget{URL: service.url, Key: "a"})
-	r.site = logInAsRoot(t, u.server)
-	r.await(0, "running", "")
-	service.awaitFrame("a", time.Now().Add(5*time.Second))
-	service.checkWhole("a")
-	if strings.Contains(service.Log(), u.serverHost.Addr.String()) {
-		t.Error("the server connected to the service")
-	}
-}

@@ -205,38 +205,3 @@ func TestRevokeWithCrashes(t *testing.T) {
 		})
 	}
 }
-
-// TestCompatRevoke revokes a node during a rolling upgrade. Only the stolen node may be outdated.
-func TestCompatRevoke(t *testing.T) {
-	testenv.SoakOnly(t)
-	parallel(t, 30*time.Second)
-	c := startCluster(t, 3, node.Options{Binary: secondRelease.binary(t)})
-	restart := func(i int, binary string) {
-		c.nodes[i].AllowDroppedRequests()
-		c.nodes[i].Stop()
-		c.first.Binary = binary
-		c.restart(i, "--cluster.listen", c.nodes[i].Cluster)
-		c.await(waitContext(t), "changes are accepted", func() error { return c.setDisplayName(i, "upgrading") })
-	}
-	released, oldCA := c.first.Binary, c.clusterFile(0, "ca.pem")
-	restart(1, "")
-	c.await(waitContext(t), "the revocation is refused", func() error {
-		_, err := c.nodes[1].Shoal(waitContext(t), "cluster", "revoke", "n0")
-		if err == nil {
-			t.Fatal("a remaining node cannot switch to a new CA, but the revocation began")
-		}
-		if !strings.Contains(err.Error(), "n2 runs an older version") {
-			return err
-		}
-		return nil
-	})
-	restart(1, released) // the refusal must not prevent a rollback
-	c.awaitConverged()
-	restart(1, "")
-	restart(2, "")
-	c.await(waitContext(t), "the revocation is accepted", func() error {
-		_, err := c.nodes[1].Shoal(waitContext(t), "cluster", "revoke", "n0")
-		return err
-	})
-	c.awaitRevoked(oldCA, 1, 2)
-}

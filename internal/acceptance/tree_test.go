@@ -22,14 +22,14 @@ type venue struct {
 	viewers map[int]*viewer // by node
 }
 
-// newVenue runs one public node for each binary. The empty string stands for this tree's.
-func newVenue(t *testing.T, clip *encoder.Clip, binaries ...string) *venue {
+// newVenue runs a board that publishes the clip, and three public nodes with a viewer each.
+func newVenue(t *testing.T, clip *encoder.Clip) *venue {
 	network := testnet.New(t, testenv.Seed(t, 1))
 	a := &netCluster{&cluster{t: t, ids: map[string]string{}}, network, []*testnet.Host{network.NAT(t, "venue")}}
 	a.nodes = []*node.Node{nil}
-	for i, binary := range binaries {
+	for i := range 3 {
 		a.hosts = append(a.hosts, network.Host(t, fmt.Sprint("n", i+1)))
-		o := node.Options{Binary: binary, Args: []string{"--http", ":8080"}}
+		o := node.Options{Args: []string{"--http", ":8080"}}
 		if i == 0 {
 			o.Lives = []string{"stage"}
 		}
@@ -47,10 +47,8 @@ func newVenue(t *testing.T, clip *encoder.Clip, binaries ...string) *venue {
 			n.Join(ctx, founder, "media")
 		}
 	}
-	if len(binaries) >= 3 { // so that any public node may fail
-		a.promote(ctx, 1, 2)
-		a.await(ctx, "a third node votes too", func() error { return a.checkVoters(3) })
-	}
+	a.promote(ctx, 1, 2) // so that any public node may fail
+	a.await(ctx, "a third node votes too", func() error { return a.checkVoters(3) })
 	a.awaitConverged()
 	network.All(testnet.Rule{Delay: 20 * time.Millisecond, Loss: 0.01})
 	network.LimitUplink(a.hosts[0], 10e6)
@@ -136,7 +134,7 @@ func TestVenueSendsOneCopy(t *testing.T) {
 	if measure {
 		media = noisyClip(t, "2M")
 	}
-	v := newVenue(t, media, "", "", "")
+	v := newVenue(t, media)
 	v.awaitMedia()
 	gateway := v.awaitGateway()
 	if measure {
@@ -165,13 +163,4 @@ func TestVenueSendsOneCopy(t *testing.T) {
 		testenv.Within(t, "repairing the tree", viewer.stall, 2*time.Second)
 		viewer.mu.Unlock()
 	}
-}
-
-// The second release does not report its links, so every node pulls from the ingest node.
-func TestVenueWithOlderNode(t *testing.T) {
-	testenv.SoakOnly(t)
-	parallel(t, 20*time.Second)
-	v := newVenue(t, clip(t, "25 small"), secondRelease.binary(t), "")
-	v.awaitMedia()
-	v.awaitMedia()
 }

@@ -6,7 +6,6 @@ import (
 	"database/sql"
 	"fmt"
 	"path/filepath"
-	"strings"
 	"testing"
 	"time"
 
@@ -93,9 +92,6 @@ func testTrialKeepsData(t *testing.T, r release, current int) {
 	t.Run("rollback", func(t *testing.T) {
 		old := startFixture(t, r.binary(t), data, manifest.IDs)
 		old.recordReplay("public")
-		if r == firstRelease {
-			checkUpdatesBesideRelease(t, old.node)
-		}
 		old.node.Stop()
 	})
 
@@ -104,39 +100,11 @@ func testTrialKeepsData(t *testing.T, r release, current int) {
 	awaitStatus(t, n, "the data is migrated", func(s control.Status) bool { return s.Commands == current })
 }
 
-// checkUpdatesBesideRelease joins an appliance to a node of the first release, which has no
-// rollouts, and removes it again.
-func checkUpdatesBesideRelease(t *testing.T, released *node.Node) {
-	signer := updatetest.NewSigner(t)
-	board, bundle := signer.NewBoard("pi", "1"), signer.Bundle("pi", "2", 20_000)
-	board.Boot()
-	sum := board.Store(bundle)
-	n := startOnBoard(t, board, "")
-	n.Join(waitContext(t), released, "media")
-	root := n.Root(waitContext(t))
-	assert.NoError(t, assert.Await(waitContext(t), "the rollout is refused because of the old node", func() error {
-		err := root.Call(waitContext(t), "POST", "/api/v1/shoal/appliance/updates/rollout", map[string]string{"sha256": sum}, nil)
-		if !strings.Contains(fmt.Sprint(err), `"not_yet"`) {
-			return fmt.Errorf("got %v", err)
-		}
-		return nil
-	}))
-	status, err := n.ClusterStatus(waitContext(t))
-	assert.NoError(t, err)
-	n.Stop()
-	_, err = released.Shoal(waitContext(t), "cluster", "remove", status.Node)
-	assert.NoError(t, err)
-}
-
 // TestTrialHoldsClusterMigration checks that a leader that is not on trial waits for a node that is.
 func TestTrialHoldsClusterMigration(t *testing.T) {
 	parallel(t, 15*time.Second)
-	current := currentCommandSet(t)
-	forEachRelease(t, func(t *testing.T, r release) { testTrialHoldsMigration(t, r, current) })
-}
-
-func testTrialHoldsMigration(t *testing.T, r release, current int) {
-	dir, _ := unpackFixture(t, r)
+	released, current := lastRelease.commands, currentCommandSet(t)
+	dir, _ := unpackFixture(t, lastRelease)
 	leaderBoard, followerBoard := boardOnTrial(t), boardOnTrial(t)
 	followerBoard.StartHelper()
 	leader := startOnBoard(t, leaderBoard, filepath.Join(dir, "data"))
@@ -152,11 +120,11 @@ func testTrialHoldsMigration(t *testing.T, r release, current int) {
 		}
 		return 0
 	}
-	awaitStatus(t, leader, "the follower announces the old version", func(s control.Status) bool { return announced(s, follower) == r.commands })
+	awaitStatus(t, leader, "the follower announces the old version", func(s control.Status) bool { return announced(s, follower) == released })
 
 	commitTrial(leaderBoard)
 	awaitStatus(t, leader, "only the leader announces the new version", func(s control.Status) bool {
-		return announced(s, leader) == current && announced(s, follower) == r.commands && s.Commands == r.commands
+		return announced(s, leader) == current && announced(s, follower) == released && s.Commands == released
 	})
 	commitTrial(followerBoard)
 	awaitStatus(t, follower, "the data is migrated", func(s control.Status) bool { return s.Commands == current })

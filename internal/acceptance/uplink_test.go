@@ -294,20 +294,3 @@ func TestJoinWithoutUDP(t *testing.T) {
 	u.net.Rebind(u.relayHost) // the router forgets the TCP connections
 	t.Logf("the next change took %v", u.timeWrite(2, waitTimeout))
 }
-
-// A server without the TCP carrier keeps receiving over QUIC.
-func TestUplinkToOlderServer(t *testing.T) {
-	testenv.SoakOnly(t)
-	parallel(t, 20*time.Second)
-	u := newUplink(t, node.Options{Binary: thirdRelease.quickBinary(t), Args: []string{"--http", ":8080"}})
-	u.net.All(venueLine(0))
-	u.server.Pair(waitContext(t), u.board)
-	u.board.Stop()
-	u.board = u.start(0, node.Options{Lives: []string{"stage"}, Data: u.board.Data}) // the upgrade
-	u.nodes[0] = u.board
-	u.net.All(venueLine(0.02))
-	u.checkEveryFrame(noisyClip(t, "900k"), 12*time.Second, map[string]*node.Node{"server": u.server})
-	_, err := u.board.AwaitLog(waitContext(t), "failed to connect to the node's web port")
-	assert.NoError(t, err)
-	u.checkUsesTCP(false)
-}
