@@ -19,6 +19,7 @@ import (
 	"testing"
 	"time"
 
+	"shoal/cluster/state"
 	"shoal/internal/testkit/assert"
 	"shoal/internal/testkit/foreign"
 	"shoal/internal/testkit/node"
@@ -37,29 +38,35 @@ const fixtureMedia = "-f lavfi -i testsrc2=size=160x90:rate=10 -f lavfi -i sine=
 // TestCompatGenerate fills a node of a released revision, and saves its data directory, its backup
 // and its responses in testdata/compat/REVISION:
 //
-//	go test ./internal/acceptance -run 'TestCompatGenerate$' -fixture ed00569eb
+//	go test ./internal/acceptance -run 'TestCompatGenerate$' -fixture ca85ccd6a
 //
 // The recorded responses leave out what expires: tokens, notifications and daily quotas. The node
 // never forms a cluster, so it has no certificates.
 func TestCompatGenerate(t *testing.T) {
-	if *fixtureRevision == "" {
-		t.Skip("writes a fixture only with -fixture REVISION")
-	}
-	binary, dir := buildRevision(t, *fixtureRevision), t.TempDir()
+	r := fixtureRelease(t)
+	binary, dir := buildRevision(t, r.revision), t.TempDir()
 	f := startFixture(t, binary, filepath.Join(dir, "data"), map[string]string{})
 	f.addAccounts()
-	if *fixtureRevision == fifthRelease.revision || *fixtureRevision == sixthRelease.revision {
+	if r.commands >= state.CommandSet050 {
 		f.addWithdrawals() // first, so that its backup is small
 	}
 	f.addVideos()
 	f.addInteractions()
 	requests := fixtureRequests()
-	additions := []func() []fixtureRequest{f.addSecondRelease, f.addThirdRelease, f.addFourthRelease, f.addFifthRelease, f.addSixthRelease}
-	for i, add := range additions {
-		if releases[i].revision == *fixtureRevision {
-			break // the addition is from the release after this one
+	for _, addition := range []struct {
+		since int // a command set
+		add   func() []fixtureRequest
+	}{
+		{state.CommandSetSecondRelease, f.addSecondRelease},
+		{state.CommandSet030, f.addThirdRelease},
+		{state.CommandSet040, f.addFourthRelease},
+		{state.CommandSet050, f.addFifthRelease},
+		{state.CommandSet060, f.addSixthRelease},
+		{state.CommandSet070, f.addSeventhRelease},
+	} {
+		if r.commands >= addition.since {
+			requests = append(requests, addition.add()...)
 		}
-		requests = append(requests, add()...)
 	}
 	f.node.Stop()
 
@@ -68,7 +75,20 @@ func TestCompatGenerate(t *testing.T) {
 	manifest := f.manifest(requests)
 	runCommand(t, binary, "backup", filepath.Join(dir, "backup"), "--recordings", "--data", f.node.Data)
 	f.node.Stop()
-	saveFixture(t, *fixtureRevision, dir, manifest)
+	saveFixture(t, r.revision, dir, manifest)
+}
+
+// fixtureRelease returns the release that -fixture names, and skips the test without that flag.
+func fixtureRelease(t *testing.T) release {
+	t.Helper()
+	if *fixtureRevision == "" {
+		t.Skip("writes a fixture only with -fixture REVISION")
+	}
+	i := slices.IndexFunc(releases, func(r release) bool { return r.revision == *fixtureRevision })
+	if i < 0 {
+		t.Fatalf("revision %s is not a release; add it to compat_release_test.go", *fixtureRevision)
+	}
+	return releases[i]
 }
 
 // saveFixture stores the files in dir and their manifest in testdata/compat.

@@ -14,6 +14,7 @@ import (
 	"testing"
 	"time"
 
+	"shoal/cluster/state"
 	"shoal/internal/simulate/encoder"
 	"shoal/internal/testkit/assert"
 )
@@ -21,19 +22,17 @@ import (
 // TestCompatGenerateVenue pairs a board of a released revision with a server, cuts the line during a
 // conference, and saves both data directories in testdata/compat/REVISION/venue:
 //
-//	go test ./internal/acceptance -run TestCompatGenerateVenue -fixture ed00569eb
+//	go test ./internal/acceptance -run TestCompatGenerateVenue -fixture ca85ccd6a
 //
 // The main hall loses the line during its unrecorded talk, and the workshop before its own. A
 // concert is created, broadcast and ended without the line. Since 0.5.0, the board also queues
-// talks, a program edit and withdrawals.
+// talks, a program edit and withdrawals. Since 0.7.0, it splits a panel's replay on the timeline.
 func TestCompatGenerateVenue(t *testing.T) {
-	if *fixtureRevision == "" {
-		t.Skip("writes a fixture only with -fixture REVISION")
-	}
-	queuesEvents := *fixtureRevision != fourthRelease.revision
+	r := fixtureRelease(t)
+	queuesEvents := r.commands >= state.CommandSet050
 	dir := t.TempDir()
 	u := newFixtureVenue(t)
-	u.startFixtureNodes(buildRevision(t, *fixtureRevision), dir)
+	u.startFixtureNodes(buildRevision(t, r.revision), dir)
 	u.server.Pair(waitContext(t), u.board)
 	status := u.status(1)
 	if status.ChosenVoter != status.Node {
@@ -95,6 +94,10 @@ func TestCompatGenerateVenue(t *testing.T) {
 	h.sleep(cutMargin + 5*time.Second)
 	mainHallEnd := h.endStamped(mainHall.UUID, mainHallFrames)
 	workshopEnd := h.endStamped(workshop.UUID, workshopFrames)
+	var splitTitles []string
+	if r.commands >= state.CommandSet070 {
+		splitTitles = u.recordAndSplit(h, source)
+	}
 	h.sleep(3 * time.Second) // the board saves the ends
 	u.board.Stop()
 	u.server.Stop()
@@ -114,6 +117,7 @@ func TestCompatGenerateVenue(t *testing.T) {
 	manifest, err := json.Marshal(venueManifest{
 		Concert:     concert.UUID,
 		Withdrawals: withdrawals,
+		SplitTitles: splitTitles,
 		Public: map[string][]int64{
 			"concert":                     concertFrames.between(start, concertEnd),
 			"first talk in the main hall": mainHallFrames.between(start, twoEnd.Add(-3*time.Second)),
@@ -129,7 +133,16 @@ func TestCompatGenerateVenue(t *testing.T) {
 		},
 	})
 	assert.NoError(t, err)
-	saveFixture(t, filepath.Join(*fixtureRevision, "venue"), dir, append(manifest, '\n'))
+	saveFixture(t, filepath.Join(r.revision, "venue"), dir, append(manifest, '\n'))
+}
+
+// recordAndSplit records a panel on the board, splits its replay, and returns the titles of the parts.
+func (u *uplink) recordAndSplit(h *site, source *encoder.Clip) []string {
+	panel, in := h.createLive("Panel", map[string]any{"permanentLive": true})
+	frames := u.publishStamped(in.Key, source)
+	h.awaitRecorded(panel.UUID, 6)
+	h.endStamped(panel.UUID, frames)
+	return h.splitInHalves(panel.UUID)
 }
 
 // cutMargin is the time after an unrecorded talk that is deleted with it: up to two segments.

@@ -12,7 +12,7 @@ import (
 	"shoal/internal/testkit/testenv"
 )
 
-// A release is a published version that this one must be able to replace.
+// A release is a published version whose stored data this one must open.
 type release struct {
 	revision string
 	commands int // its command set
@@ -21,18 +21,33 @@ type release struct {
 var (
 	firstRelease  = release{revision: "f75c5aa", commands: state.CommandSetFirstRelease}
 	secondRelease = release{revision: "9f09750f", commands: state.CommandSetSecondRelease}
-	thirdRelease  = release{revision: "b6ce02af", commands: state.CommandSet030}
-	fourthRelease = release{revision: "724ac26d", commands: state.CommandSet040}
-	fifthRelease  = release{revision: "a41441e81", commands: state.CommandSet050}
-	sixthRelease  = release{revision: "ed00569eb", commands: state.CommandSet060}
 
-	releases    = []release{firstRelease, secondRelease, thirdRelease, fourthRelease, fifthRelease, sixthRelease}
-	lastRelease = sixthRelease // keep in step with internal/tools/baseline.sh
+	// releases lists every release, oldest first.
+	releases = []release{
+		firstRelease,
+		secondRelease,
+		{revision: "b6ce02af", commands: state.CommandSet030},
+		{revision: "724ac26d", commands: state.CommandSet040},
+		{revision: "a41441e81", commands: state.CommandSet050},
+		{revision: "ed00569eb", commands: state.CommandSet060},
+		{revision: "ca85ccd6a", commands: state.CommandSet070},
+	}
+
+	// lastRelease is the only release that may share a cluster with this tree. Keep it in step with
+	// internal/tools/baseline.sh.
+	lastRelease = releases[len(releases)-1]
 )
 
 func forEachRelease(t *testing.T, test func(*testing.T, release)) {
+	forEachReleaseSince(t, state.CommandSetFirstRelease, test)
+}
+
+// forEachReleaseSince runs a subtest for each release that has the given command set.
+func forEachReleaseSince(t *testing.T, commands int, test func(*testing.T, release)) {
 	for _, r := range releases {
-		t.Run(r.revision, func(t *testing.T) { test(t, r) })
+		if r.commands >= commands {
+			t.Run(r.revision, func(t *testing.T) { test(t, r) })
+		}
 	}
 }
 

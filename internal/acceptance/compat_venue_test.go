@@ -9,10 +9,12 @@ import (
 	"net/url"
 	"path/filepath"
 	"regexp"
+	"slices"
 	"strings"
 	"testing"
 	"time"
 
+	"shoal/cluster/state"
 	"shoal/internal/simulate/stamp"
 	"shoal/internal/testkit/assert"
 	testnet "shoal/internal/testkit/net"
@@ -30,15 +32,14 @@ type venueManifest struct {
 	Unrecorded map[string][]int64 // no guest can get them
 
 	Withdrawals *queuedWithdrawals `json:",omitempty"` // since 0.5.0
+	SplitTitles []string           `json:",omitempty"` // of the parts of a replay that the board split; since 0.7.0
 }
 
 // TestCompatUncommittedChanges upgrades a board that held an event without its server, and then
 // reconnects the two. It uses only HTTP, so it holds however the board stores such changes today.
 func TestCompatUncommittedChanges(t *testing.T) {
 	parallel(t, 45*time.Second)
-	for _, r := range []release{fourthRelease, fifthRelease, sixthRelease} {
-		t.Run(r.revision, func(t *testing.T) { testUncommittedChanges(t, r) })
-	}
+	forEachReleaseSince(t, state.CommandSet040, testUncommittedChanges)
 }
 
 func testUncommittedChanges(t *testing.T, r release) {
@@ -51,6 +52,7 @@ func testUncommittedChanges(t *testing.T, r release) {
 
 	hall.checkConcertSettings(manifest.Concert)
 	manifest.Withdrawals.check(hall)
+	hall.checkOwnReplays(manifest.SplitTitles)
 	world.expectStatus(world.Account, http.StatusNotFound, http.MethodGet, "/api/v1/videos/"+manifest.Concert, nil)
 	hall.checkWithheld(manifest.Unrecorded)
 	world.checkWithheld(manifest.Unrecorded)
@@ -69,6 +71,8 @@ func testUncommittedChanges(t *testing.T, r release) {
 	u.awaitConverged()
 	manifest.Withdrawals.check(hall)
 	manifest.Withdrawals.check(world)
+	hall.checkOwnReplays(manifest.SplitTitles)
+	world.checkOwnReplays(manifest.SplitTitles)
 	hall.checkWithheld(manifest.Unrecorded)
 	world.checkWithheld(manifest.Unrecorded)
 }
@@ -106,6 +110,17 @@ func (h *site) checkConcertSettings(uuid string) {
 		h.Errorf("the concert's dead air setting is %d s, want 45", deadAir.Value.Seconds)
 	}
 	h.checkShortLink("concert", uuid)
+}
+
+// checkOwnReplays checks that the account has a replay with each title.
+func (h *site) checkOwnReplays(titles []string) {
+	h.Helper()
+	replays := h.ownReplays()
+	for _, title := range titles {
+		if !slices.ContainsFunc(replays, func(v video) bool { return v.Name == title && v.Duration > 0 }) {
+			h.Errorf("the replay %q is missing from %+v", title, replays)
+		}
+	}
 }
 
 // frameSet holds the send times of video frames.

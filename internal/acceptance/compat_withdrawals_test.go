@@ -13,6 +13,7 @@ import (
 	"testing"
 	"time"
 
+	"shoal/cluster/state"
 	"shoal/internal/simulate/encoder"
 	"shoal/internal/testkit/assert"
 	"shoal/internal/testkit/node"
@@ -23,9 +24,7 @@ import (
 // release's restriction file on that disk must keep the later withdrawals active.
 func TestCompatRestrictions(t *testing.T) {
 	parallel(t, 10*time.Second)
-	for _, r := range []release{fifthRelease, sixthRelease} {
-		t.Run(r.revision, func(t *testing.T) { testRestrictions(t, r) })
-	}
+	forEachReleaseSince(t, state.CommandSet050, testRestrictions)
 }
 
 func testRestrictions(t *testing.T, r release) {
@@ -51,7 +50,7 @@ func testRestrictions(t *testing.T, r release) {
 	}
 	var kept video
 	assert.NoError(t, f.node.Anonymous().Call(waitContext(t), http.MethodGet, f.expand("/api/v1/videos/{kept}"), nil, &kept))
-	if r != fifthRelease && kept.Name != editedTitle { // 0.5.0 did not list texts
+	if r.commands >= state.CommandSet060 && kept.Name != editedTitle { // 0.5.0 did not list texts
 		t.Errorf("the title is %q, want %q", kept.Name, editedTitle)
 	}
 }

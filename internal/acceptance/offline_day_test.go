@@ -117,11 +117,11 @@ func TestTalksAcrossOutage(t *testing.T) {
 	d.checkServerHas(recorded)
 }
 
-// TestOfflineTalksDuringUpgrade has an unrecorded talk on an upgraded board whose server runs 0.4.0 and
-// is unreachable. The talk after it must be kept.
+// TestOfflineTalksDuringUpgrade has an unrecorded talk on an upgraded board whose server runs the last
+// release and is unreachable. The talk after it must be kept.
 func TestOfflineTalksDuringUpgrade(t *testing.T) {
 	parallel(t, 40*time.Second)
-	u := newUplink(t, node.Options{Binary: fourthRelease.quickBinary(t), Args: []string{"--http", ":8080"}})
+	u := newUplink(t, node.Options{Binary: lastRelease.binary(t), Args: []string{"--http", ":8080"}})
 	u.server.Pair(waitContext(t), u.board)
 	d := newOfflineDay(t, u)
 	now := d.hall.saveTalks(d.mainHall) + "/now"
@@ -144,7 +144,7 @@ func TestOfflineTalksDuringUpgrade(t *testing.T) {
 
 	d.hall.waitFor("two replays", func() bool { return len(d.hall.ownReplays()) == 2 })
 	replays := d.readReplays(d.hall)
-	two, rest := replays["two"], replays["Recovered recording"]
+	two, rest := replays["two"], replays["three"]
 	if len(two) != 1 || two[0].to > d.secret.from || len(rest) != 1 || rest[0].from < d.secret.to || rest[0].to < d.lastFrame-dayFrameRate {
 		t.Errorf("the replays have the frames %v, want all but %v up to %d", replays, d.secret, d.lastFrame)
 	}

@@ -21,7 +21,7 @@ import (
 // written for package acceptance. CI runs one case.
 func TestRestoreReleasedBackupsInBrowser(t *testing.T) {
 	t.Parallel()
-	const releaseInCI = "ed00569eb"
+	const releaseInCI = "ca85ccd6a"
 	archives, _ := filepath.Glob(filepath.Join(testenv.Path("internal/acceptance/testdata/compat"), "*", "files.zip"))
 	if len(archives) == 0 {
 		t.Fatal("no release has a backup")

@@ -8,7 +8,7 @@
 # dependencies, which are already downloaded and compiled. The exit status is 3 if the history
 # does not have the revision.
 set -euo pipefail
-last_release=ed00569eb
+last_release=ca85ccd6a
 
 quick=
 if [ "${1:-}" = --quick ]; then

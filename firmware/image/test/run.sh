@@ -6,7 +6,7 @@ set -euo pipefail
 shopt -s inherit_errexit
 cd "$(dirname "${BASH_SOURCE[0]}")/../../.."
 sections=(boot recovery usbdisk wifi capture playback update site rollback backstop powercut cluster loader pi pi4 previous oldcard pi5 boottime idle)
-previous=ed00569eb # the last release
+previous=ca85ccd6a # the last release
 oldcard=9f09750f  # the first release with an image; its cards keep their boot script
 [ $# -gt 0 ] || set -- "${sections[@]}"
 if [ "$1" = --list ]; then
