@@ -198,11 +198,10 @@ compile-race: deps test-binaries
 	@packages=$$(build/test/testrun -list -marks '$(RACE_MARKS)' $(PKG) | cut -d ' ' -f 1 | uniq); \
 		$(TEST_RACE_ENV) $(LAZY_GC) $(PROGRESS) go list -export -test -f '{{""}}' $(TEST_RACE_FLAGS) $$packages
 
-# This fills the cache from which the upgrade tests take the last release, the last one that wrote
-# unrecorded talks to disk, and the last one that left several codecs in a replay.
+# This fills the cache from which the upgrade tests take the last release.
 compile-releases: deps-go
-	@for release in '' 724ac26d 9f09750f; do $(LAZY_GC) $(PROGRESS) internal/tools/baseline.sh --quick build/test/shoal-released $$release || \
-		{ [ $$? -eq 3 ] && echo "WARNING: the tests that run an earlier release will be skipped"; } || exit; done
+	@$(LAZY_GC) $(PROGRESS) internal/tools/baseline.sh --quick build/test/shoal-released || \
+		{ [ $$? -eq 3 ] && echo "WARNING: the tests that run the last release will be skipped"; }
 
 compile-boards: deps-go
 	@for board in arm64 armv6; do \

@@ -3,9 +3,11 @@
 package acceptance
 
 import (
+	"encoding/json"
 	"fmt"
 	"math"
 	"net/http"
+	"path/filepath"
 	"slices"
 	"strconv"
 	"strings"
@@ -120,31 +122,52 @@ func TestCodecChange(t *testing.T) {
 	}
 }
 
+// codecChangeFixture is a data directory of the last release that left several codecs in a replay.
+var codecChangeFixture = filepath.Join(secondRelease.revision, "codecs")
+
+type codecChangeManifest struct {
+	Replay string // UUID
+}
+
+// TestCompatGenerateCodecChange writes codecChangeFixture:
+//
+//	go test ./internal/acceptance -run TestCompatGenerateCodecChange -fixture 9f09750f
+func TestCompatGenerateCodecChange(t *testing.T) {
+	if fixtureRelease(t) != secondRelease {
+		t.Skip("only the second release has this fixture")
+	}
+	data := t.TempDir()
+	h := newSite(t, node.Options{Binary: secondRelease.quickBinary(t), Data: data, Args: []string{"--cluster.name", "fixture"}})
+	aac, mp3 := h.tinyClip("").Only(encoder.Audio), enhancedClip(t, "av1-mp3").Only(encoder.Audio)
+	v := h.publishClips("Show", mp3, aac, mp3, aac, mp3)
+	h.mustCall(http.MethodPut, "/api/v1/shoal/videos/"+v.UUID+"/trim", map[string]any{"start": 5500, "end": 15000}, nil) // 6 to 14 s
+	h.node.Stop()
+
+	manifest, err := json.Marshal(codecChangeManifest{Replay: v.UUID})
+	assert.NoError(t, err)
+	saveFixture(t, codecChangeFixture, data, append(manifest, '\n'))
+}
+
 // TestCodecChangeInOldReplay upgrades a node with a replay that was recorded and trimmed before.
 func TestCodecChangeInOldReplay(t *testing.T) {
 	parallel(t, 5*time.Second)
-	o := node.Options{Binary: secondRelease.quickBinary(t), Data: t.TempDir()}
-	h := newSite(t, o)
-	aac, mp3 := h.tinyClip("").Only(encoder.Audio), enhancedClip(t, "av1-mp3").Only(encoder.Audio)
-	v := h.publishClips("Show", mp3, aac, mp3, aac, mp3)
-	path := "/api/v1/shoal/videos/" + v.UUID + "/trim"
-	h.mustCall(http.MethodPut, path, map[string]any{"start": 5500, "end": 15000}, nil) // 6 to 14 s
-	h.node.Stop()
-
-	o.Binary = ""
-	h = newSite(t, o)
+	var manifest codecChangeManifest
+	data := unpackFiles(t, codecChangeFixture, &manifest)
+	h := newSite(t, node.Options{Data: data, Args: []string{"--cluster.name", "fixture"}})
+	path := "/api/v1/shoal/videos/" + manifest.Replay + "/trim"
 	var own struct{ Data []video }
 	h.waitFor("the replay is split", func() bool {
 		h.mustCall(http.MethodGet, "/api/v1/users/me/videos", nil, &own)
 		return len(own.Data) == 2
 	})
 	const private = 3
-	if part := own.Data[slices.IndexFunc(own.Data, func(o video) bool { return o.UUID != v.UUID })]; part.Name != "Show (AAC)" || part.Privacy.ID != private || part.Duration != 2 {
+	part := own.Data[slices.IndexFunc(own.Data, func(o video) bool { return o.UUID != manifest.Replay })]
+	if part.Name != "Show (AAC)" || part.Privacy.ID != private || part.Duration != 2 {
 		t.Errorf("the part must be trimmed too, and private because it may be the fallback; got %+v", part)
 	}
 	var trim struct{ Start, End float64 }
 	if h.mustCall(http.MethodGet, path, nil, &trim); math.Abs(trim.Start-4000) > 500 || math.Abs(trim.End-10000) > 500 {
 		t.Errorf("the trim is %+v, want 4 to 10 s of the MP3", trim)
 	}
-	h.checkAudioLasts(h.video(v.UUID), 6)
+	h.checkAudioLasts(h.video(manifest.Replay), 6)
 }
