@@ -37,7 +37,6 @@ func (c cachingConnector) Connect(ctx context.Context) (driver.Conn, error) {
 	if err != nil {
 		return nil, err
 	}
-	// Evictions close their statement in release, because the cache also reports removals.
 	idle, _ := simplelru.NewLRU[string, statement](maxStatements, nil) // fails only for an invalid size
 	return &cachingConn{sqliteConn: conn.(sqliteConn), idle: idle}, nil
 }
@@ -74,7 +73,8 @@ func (c *cachingConn) acquire(ctx context.Context, query string) (statement, err
 	return stmt.(statement), nil
 }
 
-// release returns a statement to the cache, and closes the one that no longer fits.
+// release returns a statement to the cache, and closes the one that no longer fits. The cache's own
+// eviction callback would also run for a statement that acquire takes.
 func (c *cachingConn) release(query string, stmt statement) error {
 	if c.idle.Contains(query) { // the query has run again inside its own loop
 		return stmt.Close()
