@@ -129,18 +129,19 @@ func (e *event) prepareStage() {
 	earlier := len(e.list(e.board))
 	e.press(talkID(recordedTalk, 0), false)
 	e.goLive()
-	for range 2 {
+	var replays []video
+	// Each press waits for the previous cut, because a board that lags would cut both at one place.
+	for i := range 2 {
 		time.Sleep(takeLength)
 		e.press(e.nextTalk(recordedTalk), false)
+		e.await("the talk has a replay", func() error {
+			replays = e.survey(e.board)
+			if len(replays) <= earlier+i {
+				return fmt.Errorf("%d replays", len(replays))
+			}
+			return nil
+		})
 	}
-	var replays []video
-	e.await("there are two new replays", func() error {
-		replays = e.survey(e.board)
-		if len(replays) < earlier+2 {
-			return fmt.Errorf("%d replays", len(replays))
-		}
-		return nil
-	})
 	e.annotate(replays[0].UUID)
 	e.annotate(replays[1].UUID)
 	assert.NoError(e.t, e.publish(e.board, replays[1].UUID))
