@@ -161,7 +161,7 @@ export TEST_RACE_FLAGS := -race $(UNINSTRUMENTED:%=-gcflags=%=-race=false)
 # memory, which then reports false races. This turns those allocators off.
 export TEST_RACE_ENV := CGO_ENABLED=1 GOEXPERIMENT=nosizespecializedmalloc
 
-.PHONY: test test-binaries test-go test-web test-race test-browser test-acceptance test-boards
+.PHONY: test test-binaries test-go test-web test-race test-browser test-acceptance test-alone test-boards
 test: ## install the prerequisites, then run test-go and test-web (.ci/run checks everything)
 	@$(MAKE) --keep-going test-go test-web
 
@@ -216,7 +216,10 @@ test-browser: deps test-binaries ## run the web UI's tests in Chromium (ARGS)
 	@$(COARSE_TIMERS) $(call gotest,pages && !quick,$(PKG)) $(SHUFFLED) -timeout 30m $(ARGS)
 
 test-acceptance: deps test-binaries compile-releases ## run the other end-to-end tests, including the upgrade (ARGS)
-	@$(COARSE_TIMERS) $(call gotest,e2e && !quick,$(PKG)) -timeout 60m $(ARGS)
+	@$(COARSE_TIMERS) $(call gotest,e2e && !(quick || alone),$(PKG)) -timeout 60m $(ARGS)
+
+test-alone: deps test-binaries ## run the end-to-end tests that need the whole machine, one at a time (ARGS)
+	@$(COARSE_TIMERS) $(call gotest,alone,$(PKG)) -p 1 -timeout 30m $(ARGS)
 
 test-boards: deps test-binaries compile-boards ## build the ARM binaries and run them in QEMU
 	@TEST_CROSS_DIR="$(CURDIR)/build/test" $(call gotest,boards,$(PKG)) -timeout 30m $(ARGS)

@@ -5,8 +5,8 @@
 //
 // The tests observe nodes only from outside, and stop every process and goroutine that they start.
 //
-// make test runs those that are marked quick, and make test-acceptance runs the others. Both run a
-// short, fixed-seed form of each scenario, which must pass on a busy machine. make soak runs the long
-// forms, and make bench enforces the limits on speed (see package testenv). Top-level tests call
-// parallel, parallelHeavy or runLast, not t.Parallel.
+// make test runs those that are marked quick, and make test-acceptance and make test-alone run the
+// others. All run a short, fixed-seed form of each scenario, which must pass on a busy machine. make
+// soak runs the long forms, and make bench enforces the limits on speed (see package testenv).
+// Top-level tests call parallel, parallelHeavy or runLast, not t.Parallel.
 package acceptance

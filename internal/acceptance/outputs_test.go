@@ -66,8 +66,9 @@ var situations = []situation{
 // the marks first, and none of the withdrawn ones afterwards.
 //
 // It uses only the node's protocols and its CLI, so TEST_BINARY can name another release.
+//
+//shoal:test alone
 func TestOutputs(t *testing.T) {
-	runAlone(t)
 	testSituations(t, allWithdrawals)
 
 	// The soak suite tries each race twenty times.

@@ -42,10 +42,8 @@ var (
 	heavyTests = &testPool{free: 2, floor: 1, gate: make(chan struct{}, 1)}
 )
 
-var (
-	pooledTests sync.WaitGroup // the tests that are queued or running in any pool
-	lastTests   sync.WaitGroup // the tests that have called runLast, and have not ended
-)
+// pooledTests counts the tests that are queued or running in any pool.
+var pooledTests sync.WaitGroup
 
 // parallel replaces t.Parallel in a top-level test that mostly waits. The estimate of its duration
 // only decides the order. In the bench suite every test runs alone.
@@ -68,18 +66,8 @@ func parallelHeavy(t *testing.T, estimate time.Duration) {
 // runLast delays a top-level test until the pooled tests have ended. It is for a test that needs
 // more than one core to keep up with real time.
 func runLast(t *testing.T) {
-	lastTests.Add(1)
-	t.Cleanup(lastTests.Done)
 	t.Parallel() // returns once every top-level test is queued
 	pooledTests.Wait()
-}
-
-// runAlone delays a top-level test until even those that call runLast have ended. It is for the one
-// test that saturates the machine in bursts, and would make the others miss their deadlines.
-func runAlone(t *testing.T) {
-	t.Parallel() // returns once every top-level test is queued
-	pooledTests.Wait()
-	lastTests.Wait()
 }
 
 func (p *testPool) acquire(t *testing.T, estimate time.Duration) {

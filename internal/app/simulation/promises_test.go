@@ -21,7 +21,7 @@ import (
 // It uses only the HTTP API, RTMP and the CLI, so TEST_BINARY can name another release. CI runs the
 // first episode of each regression seed. The soak suite and TEST_SEED run other seeds.
 //
-//shoal:test e2e
+//shoal:test e2e alone
 func TestPromises(t *testing.T) {
 	// The sites mostly wait, so they all run at once, whatever -parallel says.
 	var running sync.WaitGroup

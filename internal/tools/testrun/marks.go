@@ -20,7 +20,7 @@ import (
 // selected. An unknown mark is an error, because a misspelling would otherwise silently change
 // which test runs include the test.
 var knownMarks = []string{
-	"e2e", "pages", "quick", "boards", "ci", "concurrent", "norace", "idle", "playback", "studio", "delivery",
+	"e2e", "pages", "quick", "alone", "boards", "ci", "concurrent", "norace", "idle", "playback", "studio", "delivery",
 }
 
 var (
