@@ -116,6 +116,7 @@ func (r restartRoom) expectContinued(replays string) {
 	r.expectReplays(replays)
 }
 
+//shoal:test norace
 func TestOpenBroadcastAtStart(t *testing.T) {
 	tests := []struct {
 		name, settings string

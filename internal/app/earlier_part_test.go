@@ -12,6 +12,8 @@ import (
 )
 
 // TestEarlierPart makes a private one-time stream public while it runs.
+//
+//shoal:test norace
 func TestEarlierPart(t *testing.T) {
 	for name, tt := range map[string]struct {
 		saveReplay, open bool

@@ -205,6 +205,7 @@ func (s *software) launch() {
 
 const presenterTone = "-f lavfi -i sine=500:r=44100:d=1 -af volume=12dB -ac 2 -b:a 128k -f mp3 -"
 
+//shoal:test norace
 func TestSilentPresenter(t *testing.T) {
 	tone := clips.Encode(t, presenterTone)
 	runRadio(t, func(t *testing.T, r *radio) {

@@ -39,6 +39,7 @@ func (r *talkRoom) expectStatus(want string) {
 	}
 }
 
+//shoal:test norace
 func TestStatusSaysWhatIsRecorded(t *testing.T) {
 	runRadio(t, func(t *testing.T, node *radio) {
 		r := newMonitoredRoom(node)
@@ -72,6 +73,8 @@ func TestStatusSaysWhatIsRecorded(t *testing.T) {
 }
 
 // TestHoldWithoutRefusal restarts with the file that 0.7.0 wrote after a failed lookup.
+//
+//shoal:test norace
 func TestHoldWithoutRefusal(t *testing.T) {
 	for name, talks := range map[string]string{
 		"no program": ``,

@@ -31,6 +31,8 @@ func (r *talkRoom) describeParts() (all []string) {
 }
 
 // TestRestoreKeepsTimelineEdits restores a backup whose recordings have since been replaced.
+//
+//shoal:test norace
 func TestRestoreKeepsTimelineEdits(t *testing.T) {
 	// The functions take and return the parts from the first talk on.
 	split := func(r *talkRoom, p timeline.Part) []timeline.Part {

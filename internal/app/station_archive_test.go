@@ -168,6 +168,8 @@ func (r *radio) replaysNamed(prefix string) []ownVideo {
 func publicAudio(video string) string { return "/static/web-videos/" + video + "-audio.mp3" }
 
 // TestStationArchive runs on a node whose files are dated 27 years before its sessions, as after a corrected clock.
+//
+//shoal:test norace
 func TestStationArchive(t *testing.T) {
 	music, before, after := mp3Tone(t, musicHz), mp3Tone(t, beforeHz), mp3Tone(t, afterHz)
 	runRadio(t, func(t *testing.T, r *radio) {

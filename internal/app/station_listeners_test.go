@@ -14,6 +14,8 @@ import (
 )
 
 // TestListenerHours has fifty listeners come and go around the start of a show.
+//
+//shoal:test norace
 func TestListenerHours(t *testing.T) {
 	runRadio(t, func(t *testing.T, r *radio) {
 		h := newMusicStation(r, "Song")

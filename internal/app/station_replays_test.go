@@ -100,6 +100,8 @@ func TestStationPublishesOnlyShows(t *testing.T) {
 }
 
 // TestEpisodesHoldNoMusic counts the frames of every published episode.
+//
+//shoal:test norace
 func TestEpisodesHoldNoMusic(t *testing.T) {
 	runRadio(t, func(t *testing.T, r *radio) {
 		h := newMusicStation(r, "Song")
@@ -180,6 +182,8 @@ func TestEpisodesHoldNoMusic(t *testing.T) {
 
 // A node that is cut off plays on while a presenter is on the air at another. Here, a copy of the data
 // directory stands in for the other node.
+//
+//shoal:test norace
 func TestLateMusicStaysOutOfEpisode(t *testing.T) {
 	runRadio(t, func(t *testing.T, r *radio) {
 		h := newMusicStation(r, "Song")

@@ -10,6 +10,7 @@ import (
 	"shoal/internal/testkit/assert"
 )
 
+//shoal:test norace
 func TestStorageLimitDeletesMusicBeforeEpisodes(t *testing.T) {
 	runRadio(t, func(t *testing.T, r *radio) {
 		h := newMusicStation(r, "Song")

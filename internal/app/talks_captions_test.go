@@ -48,6 +48,8 @@ func (r captionedRoom) lastTrack(language string) string {
 }
 
 // TestLateCaptionsOfUnrecordedTalk posts the last words of an unrecorded talk during the next one.
+//
+//shoal:test norace
 func TestLateCaptionsOfUnrecordedTalk(t *testing.T) {
 	runRadio(t, func(t *testing.T, node *radio) {
 		r := newCaptionedRoom(node)
@@ -128,6 +130,8 @@ func TestCaptionBacklog(t *testing.T) {
 }
 
 // TestCaptionsOfTalkMarkedAfterwards marks a talk once its last words are in the next talk's replay.
+//
+//shoal:test norace
 func TestCaptionsOfTalkMarkedAfterwards(t *testing.T) {
 	for name, moved := range map[string]bool{"adjacent": false, "moved cut": true} {
 		t.Run(name, func(t *testing.T) {
@@ -169,6 +173,8 @@ func TestCaptionsOfTalkMarkedAfterwards(t *testing.T) {
 }
 
 // TestCaptionsWaitForQuota ends a talk while its account has no room for captions.
+//
+//shoal:test norace
 func TestCaptionsWaitForQuota(t *testing.T) {
 	runRadio(t, func(t *testing.T, node *radio) {
 		r := newCaptionedRoom(node)

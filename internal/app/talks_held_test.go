@@ -13,6 +13,8 @@ import (
 
 // TestHeldTalkAfterRestart restarts a node that has noted an unrecorded talk, but could not store its
 // start. The node does not try again, so the next press finds the hold.
+//
+//shoal:test norace
 func TestHeldTalkAfterRestart(t *testing.T) {
 	for name, tt := range map[string]struct{ file, path, shows, replays string }{
 		"next talk": {

@@ -50,6 +50,7 @@ func (r *talkRoom) goLive() {
 	r.say("doors", 7)
 }
 
+//shoal:test norace
 func TestRehearsalPressesArePractice(t *testing.T) {
 	for last, lineup := range map[string]string{"two": "two/secret", "secret": "secret/three", "": "/two"} {
 		t.Run("press "+last, func(t *testing.T) {

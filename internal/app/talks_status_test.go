@@ -156,6 +156,8 @@ func TestTalksOverQuota(t *testing.T) {
 }
 
 // TestBreakMakesRoom has a punctual crew, and a quota that runs out in the last talk.
+//
+//shoal:test norace
 func TestBreakMakesRoom(t *testing.T) {
 	runRadio(t, func(t *testing.T, node *radio) {
 		r := newMonitoredRoom(node)

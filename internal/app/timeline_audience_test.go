@@ -40,6 +40,8 @@ func (r *talkRoom) expectAudiences(want ...reportedAudience) {
 }
 
 // TestAudienceOfTimelineParts checks the event report for a day on which nobody pressed Next talk.
+//
+//shoal:test norace
 func TestAudienceOfTimelineParts(t *testing.T) {
 	runRadio(t, func(t *testing.T, node *radio) {
 		const length = 3 * time.Minute

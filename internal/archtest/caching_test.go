@@ -14,6 +14,8 @@ import (
 var cacheLifetime = regexp.MustCompile(`"(?:public, ?)?(?:max-age|s-maxage)=(\d+)`)
 
 // TestLongCacheLifetimes keeps what a shared cache may store for over a minute in one package.
+//
+//shoal:test norace
 func TestLongCacheLifetimes(t *testing.T) {
 	for _, p := range packages(t) {
 		if strings.HasSuffix(p.ImportPath, "/cachecontrol") {

@@ -138,6 +138,8 @@ func probe(t *testing.T, parts ...[]byte) (start float64, frames int) {
 
 // TestClassicThroughBreak follows the classic playlist and its rewind variant through a break that
 // later leaves memory. Only the variant fills the break, because VLC 3 stops at a discontinuity.
+//
+//shoal:test norace
 func TestClassicThroughBreak(t *testing.T) {
 	loadClip(t) // outside the bubble
 	for name, tt := range map[string]struct {

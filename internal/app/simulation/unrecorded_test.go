@@ -19,6 +19,8 @@ import (
 
 // TestUnrecordedTalkReachesNoDisk follows the frames around an unrecorded talk to the ingest node's
 // and the shadow's disks.
+//
+//shoal:test norace
 func TestUnrecordedTalkReachesNoDisk(t *testing.T) {
 	for name, delay := range map[string]time.Duration{"shadow": 0, "safety delay": 30 * time.Second} {
 		t.Run(name, func(t *testing.T) {
@@ -120,6 +122,8 @@ func TestTakeoverWithoutProgramRecords(t *testing.T) {
 
 // TestUnstoredPressStopsRecording starts an unrecorded talk whose mark can be neither committed nor
 // queued.
+//
+//shoal:test norace
 func TestUnstoredPressStopsRecording(t *testing.T) {
 	restart := func(r *room) {
 		r.venue.kill()

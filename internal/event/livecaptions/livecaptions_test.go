@@ -109,6 +109,8 @@ func TestEncodeTrack(t *testing.T) {
 
 // TestLongTrack has 150 words a minute, with word frequencies like those of a natural language.
 // The longest replay, that of a radio show, lasts 48 hours.
+//
+//shoal:test norace
 func TestLongTrack(t *testing.T) {
 	length := testenv.Scale(12*time.Hour, 48*time.Hour)
 	words := rand.NewZipf(rand.New(rand.NewPCG(1, 2)), 1.1, 2, 10_000)

@@ -198,6 +198,8 @@ const (
 )
 
 // TestRefusalFollowsItsTalk starts each case with firstProgram, whose first talk is refused.
+//
+//shoal:test norace
 func TestRefusalFollowsItsTalk(t *testing.T) {
 	for name, run := range map[string]func(*conference){
 		"same file": func(c *conference) {

@@ -21,6 +21,8 @@ import (
 // TestRandomEdits checks after each of many edits and kills that every segment of every rendition is in
 // exactly one part, at its time of day, and has no viewer whom it lacked before. The languages must
 // stay in sync, and a deleted one must not return.
+//
+//shoal:test norace
 func TestRandomEdits(t *testing.T) {
 	t.Parallel()
 	random := rand.New(rand.NewPCG(testenv.Seed(t, 1), 0))

@@ -21,6 +21,8 @@ import (
 
 // TestRandomEditsAreUndone applies a few edits, and then asks for the earlier parts in reverse. Each
 // step must give back the frames, captions, texts, trims and links.
+//
+//shoal:test norace
 func TestRandomEditsAreUndone(t *testing.T) {
 	t.Parallel()
 	random := rand.New(rand.NewPCG(testenv.Seed(t, 1), 0))
